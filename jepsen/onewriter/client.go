@@ -41,7 +41,7 @@ func writeOptions[O any](q *request) []O {
 	}
 	if q.condition == ifExists {
 		options = append(options, client.IfExists())
-	} else if q.condition == ifMatch {
+	} else if q.condition == ifMatch && !q.impliesMatch {
 		options = append(options, client.IfMatch(q.context))
 	} else if q.context != nil {
 		options = append(options, client.Replaces(q.context))

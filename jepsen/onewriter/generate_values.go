@@ -71,8 +71,14 @@ func generatePutIfAbsent(q *request) model.Effect {
 	return model.IfAbsent(generatePut(q))
 }
 
-func generatePutIfMatch(q *request) model.Effect {
+// requireMatch gives the request the condition ifMatch. Half of the requests leave it to their context.
+func (q *request) requireMatch() {
 	q.condition = ifMatch
+	q.impliesMatch = q.typ.kind.isStrict() && chance(q.rng, 50)
+}
+
+func generatePutIfMatch(q *request) model.Effect {
+	q.requireMatch()
 	return model.IfMatch(q.key.read.model, generateReplace(q))
 }
 
@@ -97,7 +103,7 @@ func generateDeleteIfMatch(q *request) model.Effect {
 	if q.key.read.empty {
 		return model.Effect{}
 	}
-	q.condition = ifMatch
+	q.requireMatch()
 	return model.IfMatch(q.useContext(), model.Erase())
 }
 

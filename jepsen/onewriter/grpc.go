@@ -100,7 +100,7 @@ func (q *request) protoPut(key, value string) *ringdv1.PutRequest {
 		Options:   q.protoOptions(),
 		RequestId: q.protoID(),
 		IfAbsent:  q.condition == ifAbsent,
-		IfMatch:   q.condition == ifMatch,
+		IfMatch:   q.condition == ifMatch && (!q.impliesMatch || len(q.context) == 0), // an empty context counts as none
 	}
 	if q.condition == ifExists {
 		p.Context = []byte(ringdv1.AnyValue)

@@ -139,9 +139,9 @@ func (q *request) httpWrite(
 		header.Set("If-None-Match", "*")
 	case q.condition == ifExists:
 		header.Set("If-Match", "*")
-	case q.condition == ifMatch:
+	case q.condition == ifMatch && !q.impliesMatch:
 		header.Set("If-Match", etag)
-	case q.context != nil, method == http.MethodPut && !q.overwrite:
+	case q.context != nil, method == http.MethodPut && !q.overwrite && !q.typ.kind.isStrict():
 		header.Set("Ringd-Context", etag)
 	}
 	return q.httpJSON(ctx, method, q.path(route, parameters...), header, body)
@@ -190,7 +190,11 @@ func (q *request) httpBatch(
 func httpBatchPut(ctx context.Context, q *request) error {
 	var batch []map[string]string
 	for key, value := range q.values {
-		batch = append(batch, map[string]string{"key": key, "value": value, "context": ""})
+		item := map[string]string{"key": key, "value": value}
+		if !q.typ.kind.isStrict() {
+			item["context"] = "" // replaces nothing
+		}
+		batch = append(batch, item)
 	}
 	return q.httpBatch(ctx, q.path("batch/put"), batch, func(string, jsonItem) {})
 }

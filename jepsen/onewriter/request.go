@@ -110,8 +110,10 @@ type request struct {
 	overwrite bool
 	context   []byte
 	condition condition
-	changes   []model.Change
-	commands  [][]string
+	// impliesMatch is set if the condition ifMatch is not sent, because the context of a strict key implies it.
+	impliesMatch bool
+	changes      []model.Change
+	commands     [][]string
 	// values are those of a batch, by key.
 	values map[string]string
 	// transaction is what a transaction asks, and before is the snapshot that it may rely on.

@@ -70,12 +70,14 @@ func (q *request) ctlWrite(ctx context.Context, args ...string) error {
 	if q.context != nil {
 		args = append(args, "--context", base64.StdEncoding.EncodeToString(q.context))
 	}
-	args = append(args,
-		map[condition][]string{
-			ifAbsent: {"--if-absent"},
-			ifMatch:  {"--if-match"},
-			ifExists: {"--if-exists"},
-		}[q.condition]...)
+	if !q.impliesMatch {
+		args = append(args,
+			map[condition][]string{
+				ifAbsent: {"--if-absent"},
+				ifMatch:  {"--if-match"},
+				ifExists: {"--if-exists"},
+			}[q.condition]...)
+	}
 	if q.keepsTTL {
 		args = append(args, "--keep-ttl")
 	}
@@ -96,7 +98,11 @@ func (q *request) withTTL(args ...string) []string {
 }
 
 func ringctlPut(ctx context.Context, q *request) error {
-	return q.ctlWrite(ctx, q.withTTL("put", q.name, q.key.name, q.value)...)
+	args := q.withTTL("put", q.name, q.key.name, q.value)
+	if !q.overwrite && q.context == nil {
+		args = append(args, "--overwrite=false")
+	}
+	return q.ctlWrite(ctx, args...)
 }
 
 func ringctlDelete(ctx context.Context, q *request) error {

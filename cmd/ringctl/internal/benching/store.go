@@ -14,7 +14,8 @@ import (
 
 // Store implements load.Store on top of a bucket. It remembers the causal context that each put
 // returns, and passes it to the next put of that key, which then replaces the value. Without the
-// context, each put would add a sibling (a concurrent value).
+// context, each put would add a sibling (a concurrent value). Puts of strict keys have no context,
+// because it would be a condition.
 type Store struct {
 	bucket  *client.Bucket
 	gets    []client.GetOption
@@ -99,7 +100,7 @@ func (s *Store) replace(ctx context.Context, key string, value []byte, context c
 		options = append(s.puts[:len(s.puts):len(s.puts)], client.Replaces(context))
 	}
 	written, err := s.bucket.Put(ctx, key, value, options...)
-	if err == nil {
+	if err == nil && written.Version == 0 {
 		s.known.Store(key, written.Context)
 	}
 	return err
@@ -111,6 +112,9 @@ func (s *Store) Update(ctx context.Context, key string, changed []byte) ([]byte,
 	read, err := value(key, found, err)
 	if err != nil {
 		return nil, err
+	}
+	if found.Version != 0 {
+		return read, s.replace(ctx, key, changed, nil)
 	}
 	return read, s.replace(ctx, key, changed, found.Context)
 }
@@ -141,7 +145,7 @@ func (s *Store) PutBatch(ctx context.Context, keys []string, values [][]byte) []
 	}
 	for i, r := range s.bucket.BatchPut(ctx, items, s.puts...) {
 		errs[i] = r.Err
-		if r.Err == nil {
+		if r.Err == nil && r.Written.Version == 0 {
 			s.known.Store(keys[i], r.Written.Context)
 		}
 	}

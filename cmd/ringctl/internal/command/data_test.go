@@ -32,7 +32,7 @@ func TestValuesAreExact(t *testing.T) {
 func TestSiblings(t *testing.T) {
 	s := startReal(t)
 	s.ok("put", "carts", "bob", `{"eggs":6}`, "--content-type", "application/json", "--meta", "a=1=2")
-	s.ok("put", "carts", "bob", "\xff")
+	s.ok("put", "carts", "bob", "\xff", "--overwrite=false")
 	code, out, errOut := s.run("get", "carts", "bob")
 	if code != exit.Siblings || out != "" || !strings.Contains(errOut, `{"eggs":6}`) || !strings.Contains(errOut, "(binary)") {
 		t.Errorf("exit code %d, stdout %q, stderr:\n%s", code, out, errOut)
@@ -50,11 +50,10 @@ func TestSiblings(t *testing.T) {
 	if context != doc["context"] {
 		t.Errorf("contexts %q and %q", context, doc["context"])
 	}
-	written := parse(t, s.ok("put", "carts", "bob", "merged", "--context", context, "--if-match", "--return", "body", "-o", "json"))
+	written := parse(t, s.ok("put", "carts", "bob", "merged", "--context", context, "--return", "body", "-o", "json"))
 	if all := written["siblings"].([]any); len(all) != 1 || all[0].(map[string]any)["value"] != "merged" || len(written["request_id"].(string)) != 32 {
 		t.Errorf("the put answered %v", written)
 	}
-	s.fails(exit.Precondition, "precondition", "put", "carts", "bob", "late", "--context", context, "--if-match")
 	if got := s.ok("get", "carts", "bob"); got != "merged" {
 		t.Errorf("the value is %q", got)
 	}
@@ -65,36 +64,34 @@ func TestSiblings(t *testing.T) {
 	s.fails(exit.NotFound, "deletion", "get", "carts", "bob", "--sibling", "2")
 }
 
-// TestPutTwice: equal values are no conflict; others are, which the second put says.
-func TestPutTwice(t *testing.T) {
+func TestPutReplacesWhatIsThere(t *testing.T) {
 	s := startReal(t)
-	put := func(value string, more ...string) (out, errOut string) {
-		t.Helper()
-		code, out, errOut := s.run(append([]string{"put", "carts", "bob", value}, more...)...)
-		if code != exit.OK || out != "stored bob in carts\n" {
-			t.Errorf("exit code %d\n%s%s", code, out, errOut)
-		}
-		return out, errOut
+	s.ok("put", "tokens", "4711", "bob")
+	s.ok("put", "tokens", "4711", "alice", "--overwrite=false")
+	if code, out, errOut := s.run("put", "tokens", "4711", "alice", "--ttl", "1h"); code != exit.OK || errOut != "" {
+		t.Errorf("exit code %d\n%s%s", code, out, errOut)
 	}
-	for range 2 {
-		if _, errOut := put("eggs"); errOut != "" {
-			t.Errorf("a put of the same value says %s", errOut)
-		}
+	if all := s.member.siblings("tokens", "4711"); len(all) != 1 || all[0].Expiry.IsZero() {
+		t.Errorf("the key has %v, want one value that expires", all)
+	}
+	s.fails(exit.Usage, "--context", "put", "tokens", "4711", "v", "--overwrite", "--context", "")
+	s.fails(exit.Usage, "--if-absent", "put", "tokens", "4711", "v", "--overwrite", "--if-absent")
+}
+
+// A read shows equal values as one, but a put counts them as the limit does.
+func TestPutBesideOtherValues(t *testing.T) {
+	s := startReal(t)
+	s.ok("put", "carts", "bob", "eggs")
+	code, out, errOut := s.run("put", "carts", "bob", "eggs", "--overwrite=false")
+	if code != exit.OK || out != "stored bob in carts\n" || !strings.Contains(errOut, "2 siblings") {
+		t.Errorf("exit code %d\n%s%s", code, out, errOut)
 	}
 	if got := s.ok("get", "carts", "bob"); got != "eggs" {
 		t.Errorf("the value is %q", got)
 	}
-	if _, errOut := put("flour"); !strings.Contains(errOut, "2 siblings") || !strings.Contains(errOut, "--overwrite") {
-		t.Errorf("a put that leaves a sibling says %q", errOut)
-	}
-	if got := parse(t, s.ok("put", "carts", "bob", "milk", "-o", "json")); got["sibling_count"] != 3.0 {
-		t.Errorf("a put that leaves two siblings answers %v", got)
-	}
-	if _, errOut := put("all", "--overwrite"); errOut != "" {
-		t.Errorf("a put that replaces all says %s", errOut)
-	}
-	if got := s.ok("get", "carts", "bob"); got != "all" {
-		t.Errorf("the value is %q", got)
+	got := parse(t, s.ok("put", "carts", "bob", "milk", "--context", "", "--return", "head", "-o", "json"))
+	if got["sibling_count"] != 3.0 || len(got["siblings"].([]any)) != 2 {
+		t.Errorf("a put beside two equal values answers %v", got)
 	}
 }
 
@@ -116,20 +113,21 @@ func TestDelete(t *testing.T) {
 	s := startReal(t)
 	s.ok("put", "b", "k", "1")
 	context := strings.TrimSpace(s.ok("get", "b", "k", "--context-only"))
-	s.ok("put", "b", "k", "2")
+	s.ok("put", "b", "k", "2", "--overwrite=false")
 	s.ok("delete", "b", "k", "--context", context)
 	if code, out, _ := s.run("get", "b", "k", "-o", "json", "--sibling", "1"); code != exit.OK || !strings.Contains(out, `"value": "2"`) {
 		t.Errorf("what came after the read is gone: %d\n%s", code, out)
 	}
+	absent := strings.TrimSpace(s.ok("get", "b", "other", "--context-only"))
 	s.ok("put", "b", "other", "1")
-	s.fails(exit.Precondition, "precondition", "delete", "b", "other", "--context", "", "--if-match")
-	if code, _, notes := s.run("delete", "b", "other", "--context", ""); code != exit.OK || !strings.Contains(notes, "deprecated") {
-		t.Errorf("with an empty context: exit code %d\n%s", code, notes)
+	code, out, notes := s.run("delete", "b", "other", "--context", absent)
+	if code != exit.OK || out != "" || !strings.Contains(notes, "nothing was deleted") {
+		t.Errorf("with an empty context: exit code %d\n%s%s", code, out, notes)
 	}
-	s.fails(exit.NotFound, "not found", "get", "b", "other")
+	s.ok("get", "b", "other")
 	s.ok("delete", "b", "k")
 	s.fails(exit.NotFound, "not found", "get", "b", "k")
-	code, out, _ := s.run("get", "b", "k", "-o", "json")
+	code, out, _ = s.run("get", "b", "k", "-o", "json")
 	if doc := parse(t, out); code != exit.NotFound || doc["found"] != false || doc["context"] == "" {
 		t.Errorf("exit code %d\n%s", code, out)
 	}

@@ -7,45 +7,46 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
-func TestContextOfAStrictKeyNeedsIfMatch(t *testing.T) {
+func TestContextOfAStrictKeyIsACondition(t *testing.T) {
 	s := startReal(t)
 	s.ok("bucket-type", "create", "locks", "--strict")
 	const strict = "--bucket-type=locks"
-	s.ok("put", "b", "k", "old", strict, "--context", "", "--if-absent")
+	s.ok("put", "b", "k", "old", strict, "--context", "")
 	stale := s.ok("get", "b", "k", strict, "--context-only")
-	s.ok("put", "b", "k", "new", strict, "--context", stale, "--if-match")
+	s.ok("put", "b", "k", "new", strict, "--context", stale)
 	for _, seen := range []string{stale, ""} {
-		s.fails(exit.Usage, "add --if-match, or leave out --context", "put", "b", "k", "lost", strict, "--context", seen)
-		s.fails(exit.Usage, "add --if-match, or leave out --context", "delete", "b", "k", strict, "--context", seen)
+		s.fails(exit.Precondition, "precondition", "put", "b", "k", "lost", strict, "--context", seen)
+		s.fails(exit.Precondition, "precondition", "put", "b", "k", "lost", strict, "--context", seen, "--keep-ttl")
+		s.fails(exit.Precondition, "precondition", "delete", "b", "k", strict, "--context", seen)
 	}
 	if got := s.ok("get", "b", "k", strict); got != "new" {
 		t.Errorf("the value is %q", got)
 	}
+	s.ok("put", "b", "k", "newest", strict)
+	s.ok("delete", "b", "k", strict, "--context", s.ok("get", "b", "k", strict, "--context-only"))
+	s.fails(exit.NotFound, "not found", "get", "b", "k", strict)
 }
 
-func TestOnlyAContextWithoutIfMatchLooksUpTheType(t *testing.T) {
+func TestOnlyAContextLooksUpTheType(t *testing.T) {
 	var lookups atomic.Int32
-	refuseLookups := func(server any, stream grpc.ServerStream, call *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+	countLookups := func(server any, stream grpc.ServerStream, call *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 		if call.FullMethod == ringdv1.Admin_DescribeBucketType_FullMethodName {
 			lookups.Add(1)
-			return status.Error(codes.PermissionDenied, "not for this user")
 		}
 		return handle(server, stream)
 	}
-	s := startReal(t, grpc.StreamInterceptor(refuseLookups))
+	s := startReal(t, grpc.StreamInterceptor(countLookups))
 	s.ok("bucket-type", "create", "plain")
 	const plain = "--bucket-type=plain"
 	s.ok("put", "b", "k", "1")
 	s.ok("put", "b", "k", "2", "--context", s.ok("get", "b", "k", "--context-only"))
 	s.ok("put", "b", "k", "1", plain)
-	s.ok("put", "b", "k", "2", plain, "--context", s.ok("get", "b", "k", plain, "--context-only"), "--if-match")
 	if n := lookups.Load(); n != 0 {
 		t.Errorf("%d lookups, want none", n)
 	}

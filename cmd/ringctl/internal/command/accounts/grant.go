@@ -24,7 +24,7 @@ func grantCommand(ctl *cli.Session) *cobra.Command {
 allows is denied. The actions are:
 
   read        read values
-  write       write and delete values; --overwrite and a delete without --context
+  write       write and delete values; a condition and a delete without --context
               also need read
   list        list the names of keys and buckets
   administer  all of these, and granting them; on everything, managing the cluster

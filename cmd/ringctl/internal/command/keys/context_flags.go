@@ -44,10 +44,7 @@ func (f *contextFlags) option(cmd *cobra.Command) (client.WriteOption, error) {
 	if f.ifMatch {
 		return client.IfMatch(c), nil
 	}
-	if len(c) == 0 {
-		return nil, nil // scripts pass an empty --context to mean none
-	}
-	return client.Replaces(c), nil
+	return client.Replaces(append(client.Context{}, c...)), nil // never nil, because nil means no context
 }
 
 // isEmptyAlone reports whether --context is empty, and given without --if-match.

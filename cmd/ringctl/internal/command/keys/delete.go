@@ -24,10 +24,11 @@ func deleteCommand(ctl *cli.Session) *cobra.Command {
 		Short: "Delete keys",
 		Long: `delete removes all values of the key that a quorum knows. With --context, it removes
 only the values that were read with that context, and later writes stay. A key that was
-never written has an empty context, which protects later writes only with --if-match.
-To delete a key that is not there is no error, except with --if-exists.
+never written has an empty context, which deletes nothing. To delete a key that is not
+there is no error, except with --if-exists.
 
-In a strict bucket type, --context is refused without --if-match.
+In a strict bucket type, --context is a condition: delete fails (exit code 6) if the key
+was written since the read.
 
 With "-o json" it prints an object: bucket_type, bucket, key, context, request_id.
 
@@ -38,7 +39,7 @@ for each key, with key and, if it has failed, error.
 --stdin stops at a line in another format, such as that of "keys -o json" or "keys
 --values". Give --null to both commands, or to neither.`,
 		Example: `  ringctl delete carts alice
-  ringctl delete carts bob --context "$(ringctl get carts bob --context-only)" --if-match
+  ringctl delete carts bob --context "$(ringctl get carts bob --context-only)"
   ringctl delete carts carol dave erin
   ringctl keys carts --prefix guest/ | ringctl delete carts --stdin`,
 		Args: cobra.MinimumNArgs(1),
@@ -78,13 +79,6 @@ for each key, with key and, if it has failed, error.
 				if many != nil {
 					return (&batchDeleter{ctl: ctl, bucket: b, options: cli.AsDelete(options)}).run(ctx, many)
 				}
-				if err := replaces.checkStrict(ctx, cmd, b); err != nil {
-					return err
-				}
-				if replaces.isEmptyAlone(cmd) {
-					ctl.Note("an empty --context is deprecated: it counts as none, so later writes are deleted too. " +
-						"Add --if-match, or leave out --context")
-				}
 				w, err := b.Delete(ctx, k, cli.AsDelete(options)...)
 				if err != nil {
 					return withStrictAdvice(ctx, b, err, unknownDeleteAdvice)
@@ -94,6 +88,13 @@ for each key, with key and, if it has failed, error.
 					Bucket:     bucket,
 					Key:        k,
 					Found:      client.Object{Context: w.Context},
+				}
+				if replaces.isEmptyAlone(cmd) {
+					ctl.Note("--context is empty, like that of a key without a value, so nothing was deleted. " +
+						"To delete whatever is there, leave out --context")
+					if !ctl.JSON() {
+						return nil
+					}
 				}
 				return printWritten(ctl, "deleted", o, w, false)
 			})

@@ -119,7 +119,7 @@ func printObject(ctl *cli.Session, o printing.Object, pick int) error {
 	case len(o.Found.Siblings) > 1:
 		printing.Siblings(ctl.Err, siblings)
 		return exit.New(exit.Siblings,
-			`choose with --sibling NUMBER, or take all with "-o json"; "put --overwrite" leaves one value in their place`,
+			`choose with --sibling NUMBER, or take all with "-o json"; "put" leaves one value in their place`,
 			"the key has %d siblings, listed above", len(siblings))
 	case o.Found.Siblings[0].Deleted:
 		return exit.New(exit.NotFound, "", "sibling %d is a deletion, without a value", max(pick, 1))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 )
 
@@ -29,14 +30,15 @@ func putCommand(ctl *cli.Session) *cobra.Command {
 		Long: `put writes a value: the argument VALUE, the bytes of a file, or, for "-", those of
 stdin.
 
-With --context it replaces what was read with that context, with --overwrite all
-that a quorum of the key's owners has. With neither, the value becomes a sibling of
-the key's values, and put says so: a write never silently overwrites what its writer
-has not seen. --if-absent refuses it if the key has a value. --if-exists refuses it if
-the key has none, and otherwise overwrites.
+The value replaces all that a quorum of the key's owners has. With --context, it replaces
+only what was read with that context, and later writes stay as its siblings. With
+--overwrite=false it replaces nothing, and needs no read. put says so if the key has
+siblings afterwards.
 
 A key of a strict bucket type has no siblings: put replaces its value, and prints the
-new version. To replace only what was read, give both --context and --if-match.
+new version. There, --context is a condition: put fails (exit code 6) if the key was
+written since the read. --if-absent refuses the put if the key has a value, and
+--if-exists if it has none. Conditions need a strict bucket type.
 
 With --ttl the value expires that long after the put: then nobody sees it, and it is
 deleted. Without --ttl, the default of the bucket type applies, which is usually to
@@ -52,9 +54,9 @@ siblings as --return asked.`,
   ringctl put photos cat.jpg --file cat.jpg --meta by=camera --meta day=3
   date | ringctl put logs last -
   ringctl put sessions 4711 '{"user":"alice"}' --ttl 30m
-  ringctl put carts alice '{"milk":2}' --overwrite
-  ringctl put carts alice '{}' --if-absent
-  ringctl put carts bob '{"eggs":6}' --context "$(ringctl get carts bob --context-only)" --if-match
+  ringctl put carts alice '{"tea":1}' --overwrite=false
+  ringctl put users alice 17 --bucket-type names --if-absent
+  ringctl put carts bob '{"eggs":6}' --context "$(ringctl get carts bob --context-only)"
   ringctl put carts alice '{"milk":2}' --w all --return body`,
 		Args: cobra.RangeArgs(2, 3),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -76,8 +78,12 @@ siblings as --return asked.`,
 			if ifAbsent {
 				options = append(options, client.IfAbsent())
 			}
-			if overwrite {
-				options = append(options, client.Overwrite())
+			namesReplaced := ifAbsent || cmd.Flags().Changed("context")
+			switch {
+			case overwrite && namesReplaced && cmd.Flags().Changed("overwrite"):
+				return exit.Usagef("--overwrite replaces whatever is there, so it can't be used with --context or --if-absent")
+			case overwrite && !namesReplaced:
+				options = append(options, client.OverwriteAtMember())
 			}
 			options, err = answer.appendOption(options)
 			if err != nil {
@@ -89,11 +95,6 @@ siblings as --return asked.`,
 			}
 			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 				b := c.BucketType(key.BucketType).Bucket(bucket)
-				if !ifAbsent { // with --if-absent, the put can't replace a value
-					if err := replaces.checkStrict(ctx, cmd, b); err != nil {
-						return err
-					}
-				}
 				w, err := b.Put(ctx, k, value, options...)
 				if err != nil {
 					return withStrictAdvice(ctx, b, err, unknownPutAdvice)
@@ -113,11 +114,10 @@ siblings as --return asked.`,
 	stored.define(cmd, "value", ttlOfType)
 	stored.defineKeepTTL(cmd)
 	f.BoolVar(&ifAbsent, "if-absent", false, "refuse the write if the key has a value")
-	f.BoolVar(&overwrite, "overwrite", false, "replace what the key has, seen or not")
+	f.BoolVar(&overwrite, "overwrite", true, "without --context, replace what the key has; false adds a sibling")
 	answer.define(cmd)
-	cmd.MarkFlagsMutuallyExclusive("if-absent", "if-match", "overwrite")
+	cmd.MarkFlagsMutuallyExclusive("if-absent", "if-match")
 	cmd.MarkFlagsMutuallyExclusive("if-absent", "if-exists")
-	cmd.MarkFlagsMutuallyExclusive("context", "overwrite")
 	return cmd
 }
 
@@ -134,7 +134,7 @@ func printWritten(ctl *cli.Session, verb string, o printing.Object, w client.Wri
 		}
 		if w.SiblingCount > 1 {
 			fmt.Fprintf(ctl.Err,
-				"note: the key has %d siblings, as this value did not replace the others: merge them with --context, or replace them with --overwrite\n", w.SiblingCount)
+				"note: the key has %d siblings, as this value did not replace the others: read them, and put the merged value with --context\n", w.SiblingCount)
 		}
 		return nil
 	}

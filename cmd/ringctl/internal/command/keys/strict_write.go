@@ -4,27 +4,10 @@ import (
 	"context"
 	"errors"
 
-	"github.com/spf13/cobra"
-
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 )
-
-// checkStrict rejects --context without --if-match if b's bucket type is strict (linearizable).
-// Strict keys ignore a context alone, so the write could replace a newer value. Even the empty
-// context that "ringctl get" prints for a missing key is rejected. If looking up the bucket type
-// fails, the write is allowed; the default type needs no lookup.
-func (f *contextFlags) checkStrict(ctx context.Context, cmd *cobra.Command, b *client.Bucket) error {
-	if !cmd.Flags().Changed("context") || f.ifMatch {
-		return nil
-	}
-	if strict, err := b.Strict(ctx); err != nil || !strict {
-		return nil
-	}
-	return exit.New(exit.Usage, "add --if-match, or leave out --context",
-		"bucket type %q is strict, so --context alone does not protect a newer value from being overwritten", b.Type())
-}
 
 // Hints shown when a write to a strict (linearizable) key may or may not have been applied.
 const (
