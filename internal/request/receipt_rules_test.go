@@ -8,6 +8,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/request/idempotency"
 	"github.com/ringd/ringd/quorum"
