@@ -10,6 +10,7 @@ package ringdv1
 
 import (
 	context "context"
+
 	grpc "google.golang.org/grpc"
 	codes "google.golang.org/grpc/codes"
 	status "google.golang.org/grpc/status"
@@ -251,27 +252,35 @@ type UnimplementedKVServer struct{}
 func (UnimplementedKVServer) Get(context.Context, *GetRequest) (*GetResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Get not implemented")
 }
+
 func (UnimplementedKVServer) GetInParts(*GetRequest, grpc.ServerStreamingServer[GetResponse]) error {
 	return status.Error(codes.Unimplemented, "method GetInParts not implemented")
 }
+
 func (UnimplementedKVServer) Put(context.Context, *PutRequest) (*PutResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Put not implemented")
 }
+
 func (UnimplementedKVServer) Delete(context.Context, *DeleteRequest) (*DeleteResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Delete not implemented")
 }
+
 func (UnimplementedKVServer) BatchGet(context.Context, *BatchGetRequest) (*BatchGetResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method BatchGet not implemented")
 }
+
 func (UnimplementedKVServer) BatchPut(context.Context, *BatchPutRequest) (*BatchPutResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method BatchPut not implemented")
 }
+
 func (UnimplementedKVServer) ListKeys(*ListKeysRequest, grpc.ServerStreamingServer[ListKeysResponse]) error {
 	return status.Error(codes.Unimplemented, "method ListKeys not implemented")
 }
+
 func (UnimplementedKVServer) ListBuckets(*ListBucketsRequest, grpc.ServerStreamingServer[ListBucketsResponse]) error {
 	return status.Error(codes.Unimplemented, "method ListBuckets not implemented")
 }
+
 func (UnimplementedKVServer) Pipeline(grpc.BidiStreamingServer[PipelineRequests, PipelineResponses]) error {
 	return status.Error(codes.Unimplemented, "method Pipeline not implemented")
 }
@@ -497,12 +506,12 @@ type ValuesClient interface {
 	// A second attempt reads anew, so it may replace what others wrote after the first. With DELIVERY_EXACTLY_ONCE it
 	// does not. While an owner is away, values that are newer than the request_id then stay as siblings.
 	Overwrite(ctx context.Context, in *OverwriteRequest, opts ...grpc.CallOption) (*PutResponse, error)
-	// Expire changes or removes the expiry of a key's value. The member reads the value, and writes it again with
-	// if_match. So the key gets a new context and version, and a feed shows a write. Unless the bucket type is strict, a
-	// write or deletion that has not reached a majority of the owners conflicts with it, and the old value comes back.
+	// Expire changes or removes the expiry of a strict key's value. The member reads the value, and writes it again with
+	// if_match. So the key gets a new context and version, and a feed shows a write. A key of any other bucket type is
+	// refused with INVALID_ARGUMENT.
 	//
-	// A key with several values is refused with FAILED_PRECONDITION. The caller needs a grant to read, too. After an
-	// unknown outcome, send the request again. Without if_match, each attempt changes whichever value the key has by then.
+	// The caller needs a grant to read, too. After an unknown outcome, send the request again. Without if_match, each
+	// attempt changes whichever value the key has by then.
 	Expire(ctx context.Context, in *ExpireRequest, opts ...grpc.CallOption) (*ExpireResponse, error)
 }
 
@@ -546,12 +555,12 @@ type ValuesServer interface {
 	// A second attempt reads anew, so it may replace what others wrote after the first. With DELIVERY_EXACTLY_ONCE it
 	// does not. While an owner is away, values that are newer than the request_id then stay as siblings.
 	Overwrite(context.Context, *OverwriteRequest) (*PutResponse, error)
-	// Expire changes or removes the expiry of a key's value. The member reads the value, and writes it again with
-	// if_match. So the key gets a new context and version, and a feed shows a write. Unless the bucket type is strict, a
-	// write or deletion that has not reached a majority of the owners conflicts with it, and the old value comes back.
+	// Expire changes or removes the expiry of a strict key's value. The member reads the value, and writes it again with
+	// if_match. So the key gets a new context and version, and a feed shows a write. A key of any other bucket type is
+	// refused with INVALID_ARGUMENT.
 	//
-	// A key with several values is refused with FAILED_PRECONDITION. The caller needs a grant to read, too. After an
-	// unknown outcome, send the request again. Without if_match, each attempt changes whichever value the key has by then.
+	// The caller needs a grant to read, too. After an unknown outcome, send the request again. Without if_match, each
+	// attempt changes whichever value the key has by then.
 	Expire(context.Context, *ExpireRequest) (*ExpireResponse, error)
 	mustEmbedUnimplementedValuesServer()
 }
@@ -566,6 +575,7 @@ type UnimplementedValuesServer struct{}
 func (UnimplementedValuesServer) Overwrite(context.Context, *OverwriteRequest) (*PutResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Overwrite not implemented")
 }
+
 func (UnimplementedValuesServer) Expire(context.Context, *ExpireRequest) (*ExpireResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Expire not implemented")
 }

@@ -108,9 +108,9 @@ type putItem struct {
 	KeyB64 []byte        `json:"key_b64,omitempty"`
 	storedValue
 	Context        *string `json:"context,omitempty" doc:"The context of the read whose values the write replaces. Without it, the write replaces what is there. For a strict key, it implies if_match."`
-	IfMatch        bool    `json:"if_match,omitempty" doc:"The write is refused if the key has changed since the read of the context."`
-	IfAbsent       bool    `json:"if_absent,omitempty" doc:"The write is refused if the key has a value."`
-	IfExists       bool    `json:"if_exists,omitempty" doc:"The write is refused if the key has no value."`
+	IfMatch        bool    `json:"if_match,omitempty" doc:"The write is refused if the key has changed since the read of the context. Only for strict bucket types."`
+	IfAbsent       bool    `json:"if_absent,omitempty" doc:"The write is refused if the key has a value. Only for strict bucket types."`
+	IfExists       bool    `json:"if_exists,omitempty" doc:"The write is refused if the key has no value. Only for strict bucket types."`
 	IdempotencyKey string  `json:"idempotency_key,omitempty" doc:"As the header Idempotency-Key, which counts for the items without this field."`
 }
 

@@ -29,8 +29,8 @@ type deleteItem struct {
 	Key            *textOrNumber `json:"key,omitempty" doc:"A whole number is taken too, and stands for its digits."`
 	KeyB64         []byte        `json:"key_b64,omitempty"`
 	Context        *string       `json:"context,omitempty" doc:"The context of the read whose values are deleted. Without it, all values are. For a strict key, it implies if_match."`
-	IfMatch        bool          `json:"if_match,omitempty" doc:"The deletion is refused if the key has changed since the read of the context."`
-	IfExists       bool          `json:"if_exists,omitempty" doc:"The deletion is refused if the key has no value."`
+	IfMatch        bool          `json:"if_match,omitempty" doc:"The deletion is refused if the key has changed since the read of the context. Only for strict bucket types."`
+	IfExists       bool          `json:"if_exists,omitempty" doc:"The deletion is refused if the key has no value. Only for strict bucket types."`
 	IdempotencyKey string        `json:"idempotency_key,omitempty" doc:"As the header Idempotency-Key, which counts for the items without this field."`
 }
 

@@ -82,7 +82,7 @@ var keyRoutes = []route{
 	},
 	{
 		id:      "expireKey",
-		summary: "Apply a merge patch or a JSON Patch to a value, or without a body change only when it expires",
+		summary: "Apply a merge patch or a JSON Patch to a strict key, or without a body change only when it expires",
 		method:  http.MethodPatch,
 		path:    keyPath,
 		typed:   true,

@@ -130,7 +130,7 @@ var (
 		name:     "If-Match",
 		isHeader: true,
 		schema:   text,
-		doc:      "The context of a read. The write is refused if the key has changed since. With *, it is refused if the key has no value.",
+		doc:      "The context of a read. The write is refused if the key has changed since. With *, it is refused if the key has no value. Only for strict bucket types.",
 		set: func(o *requestOptions, v string) (err error) {
 			if v == ringdv1.AnyValue {
 				o.ifMatch = []byte(v)
@@ -144,7 +144,7 @@ var (
 		name:     "If-None-Match",
 		isHeader: true,
 		schema:   text,
-		doc:      "With *, the write is refused if the key has a value.",
+		doc:      "With *, the write is refused if the key has a value. Only for strict bucket types.",
 		set: func(o *requestOptions, v string) error {
 			o.ifAbsent = v == "*"
 			if !o.ifAbsent {

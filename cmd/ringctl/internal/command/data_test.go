@@ -99,11 +99,13 @@ func TestPutBesideOtherValues(t *testing.T) {
 // a value.
 func TestReadChangeWriteOfANewKey(t *testing.T) {
 	s := startReal(t)
-	context := strings.TrimSuffix(s.ok("get", "b", "new", "--context-only"), "\n")
-	s.ok("put", "b", "new", "1", "--context", context, "--if-match")
-	s.fails(exit.Precondition, "precondition", "put", "b", "new", "2", "--context", context, "--if-match")
-	s.fails(exit.Precondition, "precondition", "delete", "b", "new", "--context", context, "--if-match")
-	if got := s.ok("get", "b", "new"); got != "1" {
+	const strict = "--bucket-type=strict"
+	s.ok("bucket-type", "create", "strict", "--strict")
+	context := strings.TrimSuffix(s.ok("get", "b", "new", "--context-only", strict), "\n")
+	s.ok("put", "b", "new", "1", "--context", context, "--if-match", strict)
+	s.fails(exit.Precondition, "precondition", "put", "b", "new", "2", "--context", context, "--if-match", strict)
+	s.fails(exit.Precondition, "precondition", "delete", "b", "new", "--context", context, "--if-match", strict)
+	if got := s.ok("get", "b", "new", strict); got != "1" {
 		t.Errorf("the value is %q", got)
 	}
 	s.fails(exit.NotFound, "nonsense", "get", "b", "new", "--context-only", "--bucket-type", "nonsense")

@@ -14,7 +14,7 @@ import (
 )
 
 // expiryLong is the help text shared by "ringctl expire" and "ringctl persist".
-const expiryLong = `The bucket type has to be strict. In any other type, put the value again with --ttl.
+const expiryLong = `The bucket type has to be strict: in any other, this could undo a concurrent deletion.
 
 The value, its content type and its metadata stay. It is a write all the same: a feed
 shows it, the key gets a new version, and earlier contexts no longer match. It needs
