@@ -178,7 +178,7 @@ func TestExpireAndPersist(t *testing.T) {
 			s.ok(words("put b k v --meta a=b", strict)...)
 			stale := s.ok(words("get b k --context-only", strict)...)
 
-			s.prints("changed the expiry of k in b\n", "expire b k 2d", strict)
+			mentions(t, s.ok(words("expire b k 2d", strict)...), "changed the expiry of k in b as version ")
 			if at, _ := expiryIn(t, s.session, "b", "k", strict); time.Until(at).Round(time.Hour) != 48*time.Hour {
 				t.Errorf("it expires at %v", at)
 			}
@@ -188,7 +188,7 @@ func TestExpireAndPersist(t *testing.T) {
 				t.Errorf("as JSON: %v", doc)
 			}
 			s.prints(`{"key":"k","value":"v","metadata":{"a":"b"},"expiry":"2094-01-31T12:00:00.000Z"}`+"\n", "export --bucket b", strict)
-			s.prints("removed the expiry of k in b\n", "persist b k --if-match --context", doc["context"].(string), strict)
+			mentions(t, s.ok(words("persist b k --if-match --context", doc["context"].(string), strict)...), "removed the expiry of k in b as version ")
 			s.prints(`{"key":"k","value":"v","metadata":{"a":"b"},"expiry":"never"}`+"\n", "export --bucket b", strict)
 
 			s.ok(words("expire b k --at 2001-01-31T12:00:00Z", strict)...)
