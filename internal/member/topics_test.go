@@ -43,3 +43,11 @@ func TestTopicsFollowGrants(t *testing.T) {
 	must(t, errOf(s.accounts.Revoke(t.Context(), &ringdv1.RevokeRequest{User: "ann", Actions: []ringdv1.Action{toRead}, Range: granted})))
 	refusedWith(t, errOf(firstOf("open.a")), codes.PermissionDenied, "no grant")
 }
+
+func TestASubscriptionToRedisEventsIsRefused(t *testing.T) {
+	t.Parallel()
+	topics := ringdv1.NewTopicsClient(startCluster(t, 1).members[0].Client().Conn())
+	stream, err := topics.Subscribe(t.Context(), &ringdv1.SubscribeRequest{Pattern: []byte("__keyspace@0__:*")})
+	must(t, err)
+	refusedWith(t, errOf(stream.Recv()), codes.InvalidArgument, "change feed")
+}

@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -56,7 +57,7 @@ func (l *Listener) Add(ctx context.Context, kind ChannelKind, names []string) er
 	for _, name := range names {
 		p, err := kind.Parse(name)
 		if err == nil {
-			err = l.check(ctx, p)
+			err = cmp.Or(l.check(ctx, p), p.CheckSubscribable())
 		}
 		if err != nil {
 			return err

@@ -164,6 +164,9 @@ func (c *Core) subscribe(
 	if err != nil {
 		return err
 	}
+	if err := pattern.CheckSubscribable(); err != nil {
+		return err
+	}
 	hub, err := c.hub()
 	if err != nil {
 		return err

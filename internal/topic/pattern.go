@@ -85,3 +85,28 @@ func (p Pattern) matches(topic string) bool {
 	}
 	return strings.HasSuffix(rest, p.parts[last])
 }
+
+// redisEventChannels are the prefixes of the channels on which Redis itself reports changes of keys.
+var redisEventChannels = []string{"__keyspace@", "__keyevent@", "__redis__:invalidate"}
+
+// CheckSubscribable returns an error if a subscriber of p would wait for messages that never come. It
+// is meant for new subscriptions: other members may run a release that has accepted such a pattern.
+func (p Pattern) CheckSubscribable() error {
+	literalBytes := 0
+	for _, part := range p.parts {
+		literalBytes += len(part)
+	}
+	if literalBytes > topicBytesMax {
+		return replica.Invalid("pattern", "matches only names of %d bytes or more, but a topic has at most %d",
+			literalBytes, topicBytesMax)
+	}
+	for _, channel := range redisEventChannels {
+		// Redis' manual suggests the pattern "__key*__:*".
+		isAbbreviated := p.HasWildcard() && strings.HasPrefix(p.Prefix(), "__key") && strings.HasPrefix(channel, p.Prefix())
+		if isAbbreviated || strings.HasPrefix(p.Prefix(), channel) {
+			return replica.Invalid("pattern",
+				"asks for Redis' notifications about keys, which ringd does not send: keep the data in a bucket type with a change feed (docs/feeds.md), or publish to a channel of your own with each write")
+		}
+	}
+	return nil
+}
