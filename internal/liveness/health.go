@@ -21,9 +21,13 @@ const (
 )
 
 const (
-	// AnswerWithin is the timeout for a ping to an owner that has sent nothing for failedAfter.
+	// AnswerWithin is the timeout for a ping to an owner that has sent nothing for stalledAfter.
 	AnswerWithin = 500 * time.Millisecond
-	// failedAfter is how long an owner may be silent, or wait for an fsync, before it counts as failed.
+	// stalledAfter is how long an owner may be silent, or wait for an fsync of a disk that was fast, before
+	// it counts as failed. A Redis command has to know that by its deadline of two seconds.
+	stalledAfter = 1500 * time.Millisecond
+	// failedAfter is how long an owner may wait for an fsync of a slow disk before it counts as failed. The
+	// outcome of a ping is outdated after the same time.
 	failedAfter = 3 * time.Second
 	// slowFrom is the duration at which an fsync or a round trip counts as slow.
 	slowFrom = 100 * time.Millisecond
@@ -46,13 +50,14 @@ func (d *Detector) Health(now time.Time, owners []ring.MemberID, heardAt []time.
 }
 
 func (p pingState) health(now, heardAt time.Time) Health {
-	isOutdated := now.Sub(p.askedAt) >= failedAfter
+	isSilent := now.Sub(p.askedAt) >= stalledAfter && now.Sub(heardAt) >= stalledAfter
+	diskHangsAfter := min(max(slowerBy*p.answer.LastSync, stalledAfter), failedAfter)
 	switch {
-	case isOutdated && p.outstandingFor(now) >= AnswerWithin && now.Sub(heardAt) >= failedAfter:
+	case isSilent && p.outstandingFor(now) >= AnswerWithin:
 		return Failed
-	case isOutdated:
+	case now.Sub(p.askedAt) >= failedAfter:
 		return Healthy
-	case p.isLost, p.answer.Unsynced >= failedAfter:
+	case p.isLost, p.answer.Unsynced >= diskHangsAfter:
 		return Failed
 	case max(p.roundTrip, p.answer.LastSync, p.answer.Unsynced) >= slowFrom:
 		return Slow

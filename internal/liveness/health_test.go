@@ -12,6 +12,8 @@ func TestHealthIsThatOfTheBestMajority(t *testing.T) {
 	well := replica.Answer{Message: replica.PingAnswer{}}
 	slow := replica.Answer{Message: replica.PingAnswer{LastSync: time.Second}}
 	hung := replica.Answer{Message: replica.PingAnswer{Unsynced: time.Minute}}
+	stalled := replica.Answer{Message: replica.PingAnswer{Unsynced: 2 * time.Second}}
+	slower := replica.Answer{Message: replica.PingAnswer{LastSync: time.Second, Unsynced: 2 * time.Second}}
 	for name, c := range map[string]struct {
 		outcomes    [3]replica.Event
 		after       time.Duration
@@ -25,6 +27,8 @@ func TestHealthIsThatOfTheBestMajority(t *testing.T) {
 		"one is slow":         {[3]replica.Event{well, well, slow}, 0, true, Healthy},
 		"slow and down":       {[3]replica.Event{well, slow, replica.Lost{}}, 0, true, Slow},
 		"hung and down":       {[3]replica.Event{well, hung, replica.Lost{}}, 0, true, Failed},
+		"fast disks stall":    {[3]replica.Event{well, stalled, stalled}, 0, true, Failed},
+		"slow disks go on":    {[3]replica.Event{well, slower, slower}, 0, true, Slow},
 		"that was long ago":   {[3]replica.Event{well, hung, replica.Lost{}}, time.Minute, false, Healthy},
 	} {
 		var d Detector
@@ -43,5 +47,18 @@ func TestHealthIsThatOfTheBestMajority(t *testing.T) {
 		if got := d.Health(now, owners, []time.Time{heardAt, heardAt, heardAt}); got != c.want {
 			t.Errorf("%s: the health is %d, want %d", name, got, c.want)
 		}
+	}
+}
+
+func TestSlowOwnersThatFallSilentHaveFailed(t *testing.T) {
+	var d Detector
+	now := time.Now()
+	w := OwnerWait{Owners: []ring.MemberID{{1}, {2}, {3}}}
+	for _, id := range d.Ping(now, w) {
+		d.Observe(id, replica.Answer{Message: replica.PingAnswer{}}, slowFrom)
+	}
+	d.Ping(now, w)
+	if got := d.Health(now.Add(stalledAfter), w.Owners, []time.Time{now, now, now}); got != Failed {
+		t.Errorf("the health is %d", got)
 	}
 }

@@ -75,7 +75,7 @@ func awaitRedisType(t *testing.T, members ...*Member) {
 	}
 }
 
-// The test is not parallel: its RENAME writes a large value several times within the four seconds of one call. Beside other
+// The test is not parallel: its RENAME writes a large value several times within the two seconds of one call. Beside other
 // clusters, under the race detector, each message would wait for a processor too long.
 func TestRedisCommandsOnThreeMembers(t *testing.T) {
 	members := startCluster(t, 3).members
@@ -156,6 +156,40 @@ func TestRedisKeysInABackup(t *testing.T) {
 		must(t, err)
 		equal(t, "the outcome after "+c.before, restored.Results[0].Outcome, c.outcome)
 		equal(t, "the keys after "+c.before, executeAt(t, m, "mget {t}a {t}b {t}c"), c.after)
+	}
+}
+
+func TestAUserFlushesNoOtherUsersScripts(t *testing.T) {
+	t.Parallel()
+	s := startSecured(t)
+	users := map[string]*grpc.ClientConn{"admin": s.as(t, "admin")}
+	for _, name := range []string{"shop", "reports"} {
+		users[name] = s.newUser(t, name, &ringdv1.Range{BucketType: state.RedisType}, toRead, toWrite, toList)
+		must(t, errOf(s.accounts.Grant(t.Context(), &ringdv1.GrantRequest{User: name, Actions: []ringdv1.Action{toWrite}, Range: &ringdv1.Range{BucketType: account.ScriptsType}})))
+	}
+	awaitRedisType(t, s.Member)
+	as := func(user, lines string) string {
+		return wordsOf(ringdv1.NewRedisClient(users[user]).Execute(t.Context(), redisRequestOf(lines)))
+	}
+	exist := "script exists"
+	for _, source := range []string{"return(1)", "return(2)", "return(3)", "return(4)", "return(5)"} {
+		exist += " " + script.Digest(source)
+	}
+	as("shop", "script load return(1); script load return(3); eval return(4) 1 k")
+	as("reports", "script load return(2); script load return(3)")
+	as("reports", "eval return(4) 1 k")
+	must(t, errOf(s.Write(t.Context(), replica.Write{ // as earlier releases store a script
+		Key: replica.Key{Type: state.RedisType, Bucket: "scripts", Key: script.Digest("return(5)")}, Value: []byte("return(5)"), Request: causal.RequestID{1},
+	})))
+	equal(t, "another user's script", as("reports", "evalsha "+script.Digest("return(1)")+" 0"), ":1")
+	equal(t, "an earlier release's script", as("reports", "evalsha "+script.Digest("return(5)")+" 0"), ":5")
+	for _, c := range [][2]string{
+		{"reports", "*5 :1 :0 :1 :1 :1"},
+		{"admin", "*5 :1 :0 :0 :0 :0"},
+		{"shop", "*5 :0 :0 :0 :0 :0"},
+	} {
+		equal(t, "the flush of "+c[0], as(c[0], "script flush"), "+OK")
+		equal(t, "the scripts after it", as(c[0], exist), c[1])
 	}
 }
 

@@ -197,6 +197,9 @@ func (c *call) Begin() {
 	c.hasPermit = true
 	c.wasAdmitted = true
 	c.hasWaited = clock.Now().Sub(c.arrivedAt) > waitedMin
+	if r, ok := c.request.(*RedisCall); ok && c.hasWaited {
+		r.Queued += clock.Now().Sub(c.arrivedAt)
+	}
 	c.proceed()
 }
 

@@ -71,6 +71,10 @@ type redisCaller struct {
 
 func (c *redisCaller) User() string { return checks.UserOf(c.ctx) }
 
+func (c *redisCaller) IsAdministrator() bool {
+	return CallerOf(c.ctx).May(account.Need{Action: account.Administer})
+}
+
 func (c *redisCaller) Allowed(db int, rights command.Rights, channel string) bool {
 	var denial error
 	eachRedisNeed(db, rights, channel, func(need account.Need) {

@@ -59,8 +59,8 @@ type blockedCommand struct {
 // finishes.
 func (c *conn) block(wait command.BlockingRequest, args []string, touched keyAccess) {
 	c.flushBatch()
-	if c.batch.doubts(touched) {
-		c.reply(afterDoubt)
+	if refusal, ok := c.batch.refusalFor(touched); ok {
+		c.reply(refusal)
 		return
 	}
 	b := blockedCommand{conn: c, args: args, touched: touched, deadline: c.server.deadlineAfter(wait.Timeout)}

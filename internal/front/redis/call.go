@@ -17,6 +17,9 @@ const (
 	// busyPauseMin is the minimum backoff before a call is retried on an overloaded member. The backoff
 	// grows with the time already waited.
 	busyPauseMin = 20 * time.Millisecond
+	// stalledAfter is how long a failed call must have taken to end its pipeline. A second wait of that
+	// length would reach the timeout of go-redis, which then sends the whole pipeline again.
+	stalledAfter = 1500 * time.Millisecond
 )
 
 // A sessionCall holds commands that go to the session as one atomic request. Its replies count
@@ -74,13 +77,17 @@ func sizeOf(replies []resp.Reply) (bytes int) {
 
 // run executes calls concurrently, and waits for them all.
 func (c *conn) run(calls ...*sessionCall) {
-	left := calls
-	c.retryWhileBusy(func() bool {
+	left, began := calls, clock.Now()
+	c.retryWhileBusy(func(waited time.Duration) bool {
+		for _, one := range left {
+			one.Queued = waited
+		}
 		left = c.try(left)
 		return len(left) > 0
 	})
 	for _, one := range calls {
 		if one.err != nil {
+			c.batch.hasStalled = c.batch.hasStalled || one.hasTimedOut(time.Since(began))
 			c.recordFailure(one)
 		}
 	}
@@ -88,12 +95,12 @@ func (c *conn) run(calls ...*sessionCall) {
 
 // retryWhileBusy repeats an attempt that is refused for overload, because Redis clients expect
 // backpressure, and would pass a refusal on to their program.
-func (c *conn) retryWhileBusy(attempt func() (isRefused bool)) {
+func (c *conn) retryWhileBusy(attempt func(waited time.Duration) (isRefused bool)) {
 	began := clock.Now()
 	var waited time.Duration
-	for attempt() && waited < busyFor && !c.isEnding.Load() {
+	for attempt(waited) && waited < busyFor && !c.isEnding.Load() {
 		c.out.flush() // the earlier replies need not wait
-		clock.Sleep(c.server.ctx, busyPause(waited))
+		clock.Sleep(c.server.ctx, min(busyPause(waited), busyFor-waited))
 		waited = time.Since(began)
 	}
 }
@@ -129,6 +136,12 @@ func isBusy(err error) bool {
 	return e.RetryAfter > 0 && !e.MaybeApplied && replica.ReasonOf(e) != replica.ReasonDiskFull
 }
 
+// hasTimedOut reports whether the call, which has failed after the given time, has waited for others in vain.
+func (one *sessionCall) hasTimedOut(took time.Duration) bool {
+	isOutage := request.Detail(one.err).MaybeApplied || request.IsRedisUnavailable(one.err) && !isBusy(one.err)
+	return isOutage && took+one.Delayed >= stalledAfter
+}
+
 func (c *conn) recordFailure(one *sessionCall) {
 	if request.Detail(one.err).MaybeApplied {
 		if c.batch.doubted == nil {
@@ -161,8 +174,8 @@ func (c *conn) replyTo(s replySlot, began time.Time) resp.Reply {
 		return s.reply
 	}
 	for s.maySucceedAlone() && !s.call.isRetry {
-		if c.batch.doubts(keyAccess{keysets: s.call.keysets}) {
-			return afterDoubt
+		if refusal, ok := c.batch.refusalFor(keyAccess{keysets: s.call.keysets}); ok {
+			return refusal
 		}
 		s.call = c.runAlone(s, began)
 		s.first = 0

@@ -129,7 +129,7 @@ func (in *commandReader) Read(p []byte) (int, error) {
 	c.flushBatch()
 	c.out.flush()
 	if !in.reader.IsInCommand() {
-		c.batch.doubted = nil // the pipeline has ended, so forget its writes with unknown outcomes
+		c.batch.endPipeline()
 		return in.readUntil(p, time.Time{})
 	}
 	began := clock.Now()

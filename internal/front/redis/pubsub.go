@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ringd/ringd/internal/base/glob"
 	"github.com/ringd/ringd/internal/format/resp"
@@ -57,7 +58,7 @@ func (f subscriptionKind) publish(c *conn, args []string) resp.Reply {
 	}
 	var receivers int
 	var err error
-	c.retryWhileBusy(func() bool {
+	c.retryWhileBusy(func(time.Duration) bool {
 		receivers, err = c.session.PublishOn(c.server.ctx, args[1], args[2], f == shardChannels, &c.published)
 		return isBusy(err)
 	})

@@ -115,8 +115,8 @@ func (c *conn) exec([]string) {
 // execAlone executes a transaction that can't be batched with other pipelined commands, because it
 // watches keys or may change the connection's state.
 func (c *conn) execAlone(t *transaction) resp.Reply {
-	if c.batch.doubts(t.touched) {
-		return afterDoubt
+	if refusal, ok := c.batch.refusalFor(t.touched); ok {
+		return refusal
 	}
 	one := c.newCall(t.touched)
 	one.Commands = t.stored

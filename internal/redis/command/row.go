@@ -66,7 +66,6 @@ type Flags uint8
 // The command flags.
 const (
 	Write           Flags = 1 << iota // the command may modify keys
-	Splittable                        // the command handles each key independently, like MGET
 	Ordered                           // other clients react to it (LPUSH, PUBLISH), so it must not overtake earlier writes
 	Scripted                          // the command runs a script
 	BeforeLogin                       // the command is allowed before authentication

@@ -11,7 +11,7 @@ import (
 // Limits bounds the time and memory that one script may use.
 type Limits struct {
 	// Time is how long a script may run, excluding its commands, which count against the
-	// execution's deadline. Clients commonly give up after five seconds, and a script may have to
+	// execution's deadline. Clients commonly give up after three to five seconds, and a script may have to
 	// run more than once, so the default is one second.
 	Time time.Duration
 	// SourceBytes is the maximum length of a script's source. The default of 256 KiB is several times

@@ -69,11 +69,11 @@ func (s *Store) newActiveCall(ctx context.Context, c *Call, caller Caller) *acti
 		ctx:    ctx,
 		call:   c,
 		caller: caller,
-		began:  clock.Now().Add(-c.Delayed),
+		began:  clock.Now().Add(-c.Delayed - min(c.Queued, waitWithin-admittedTimeMin)),
 		id:     keyset.ID{DB: c.DB},
 	}
 	p.step = c.step()
-	p.deadline = p.began.Add(s.callTime() + timeFor(len(c.plan.keys)))
+	p.deadline = p.began.Add(s.waitTime() + timeFor(len(c.plan.keys)))
 	if len(c.plan.keys) > 0 {
 		p.id = keyset.Of(c.plan.keys[0])
 	}
@@ -112,8 +112,6 @@ func (p *activeCall) carryOut() (keyset.Result, error) {
 	case isAlone && only.Place == command.Listing:
 		w := databaseWalk{store: p.store, ctx: p.ctx, db: c.DB}
 		return replying(p.list(w, c.Commands[0], rand.Uint64()))
-	case isAlone && only.Is(command.Splittable) && c.plan.isSpread && len(c.plan.keys) > keysetsMax:
-		return replying(p.inPieces())
 	case p.mustRunHere():
 	case c.isPlain() && !c.plan.writes():
 		return p.fromSnapshot()
@@ -181,7 +179,7 @@ func (p *activeCall) watch() (resp.Reply, error) {
 	err := p.store.each(len(names), func(i int) error {
 		watches[i].Key = command.Key{DB: p.call.DB, Name: names[i]}
 		result, err := p.store.takeWhenUnlocked(keyset.Of(watches[i].Key),
-			keyset.Step{Kind: keyset.StepWatch, Names: names[i : i+1]}, p.deadline)
+			keyset.Step{Kind: keyset.StepWatch, Names: names[i : i+1]}, p.stepDeadline())
 		for _, e := range result.Entries {
 			watches[i].Stamp = e.Stamp
 		}

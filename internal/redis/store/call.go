@@ -41,6 +41,9 @@ type Call struct {
 	// Delayed is how long the call has been held up so far, as by a backup, including before Store.Begin.
 	// It counts toward the deadline, because the client's own timeout keeps running.
 	Delayed time.Duration
+	// Queued is how long the call has waited for a busy member to admit it. It counts like Delayed, but
+	// leaves the call enough time to finish.
+	Queued time.Duration
 
 	// Replies holds one reply per command after the call succeeds. It is not set if IsAborted is true.
 	Replies   []resp.Reply
@@ -53,6 +56,7 @@ type Call struct {
 // publish messages during execution.
 type Caller interface {
 	User() string
+	IsAdministrator() bool
 	// Allowed reports whether the client has the needed rights. See command.Execution.Allowed.
 	Allowed(db int, need command.Rights, channel string) bool
 	// Publish sends a pub/sub message, and returns the number of receivers.

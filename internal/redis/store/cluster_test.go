@@ -220,6 +220,8 @@ func (c *cluster) objectLocked(k replica.Key) causal.Object {
 
 func (c *cluster) User() string { return "" }
 
+func (c *cluster) IsAdministrator() bool { return true }
+
 func (c *cluster) Allowed(int, command.Rights, string) bool {
 	time.Sleep(c.commandTakes)
 	return true

@@ -165,7 +165,11 @@ func TestVeryManyKeys(t *testing.T) {
 		keys := numbered(" k%d", keysetsMax+1)
 		c.expect("mset k0 v k10000 v", "OK")
 		c.expect("exists"+keys, "2")
-		c.expectWords("ping; del"+keys, "at most 10000 keys")
+		for _, line := range []string{"ping; del" + keys, "del" + keys, "unlink" + keys, "mset" + numbered(" k%d w", keysetsMax+1)} {
+			c.expectWords(line, "at most 10000 keys")
+		}
+		c.expect("mget k0 k1 k10000", "v nil v")
+		c.expect("del"+numbered(" {tag}%d", keysetsMax)+" k0", "1")
 	})
 }
 

@@ -45,7 +45,7 @@ func (t *transaction) lock(keys []command.Key) error {
 	if t.namesBytes > keyset.CallBytesMax {
 		return errTooManyNames
 	}
-	t.until = t.began.Add(t.callTime() + timeFor(len(t.isLocked)))
+	t.until = t.began.Add(t.waitTime() + timeFor(len(t.isLocked)) + t.executedFor)
 	if !t.member.State().Has(state.CapabilityTransactions) {
 		// Older members can't renew leases, so the lease has to last for the whole attempt.
 		t.attempt.Lease = time.Second + t.lastTook + timeFor(len(t.isLocked))

@@ -16,9 +16,14 @@ import (
 // majority of them is healthy.
 
 const (
-	// callWithin is the default timeout of a call on a few keys. It also bounds the execution time of
-	// any commands. It is below the five seconds after which go-redis resends a command.
+	// waitWithin is how long a client's call on a few keys waits for other members and other calls, by
+	// default. go-redis sends a command again after three seconds, so the error has to come well before.
+	waitWithin = 2 * time.Second
+	// callWithin bounds the execution time of any commands. It is also the default timeout of a step
+	// for which no client waits.
 	callWithin = 4 * time.Second
+	// admittedTimeMin is the time that a call has left, however long it has waited to be admitted.
+	admittedTimeMin = 500 * time.Millisecond
 	// defaultGrace is how far a call may overrun its deadline while the cluster is slow. It allows for
 	// several consecutive transactions when an fsync takes 300 ms.
 	defaultGrace = 16 * time.Second
@@ -28,8 +33,8 @@ const (
 	// slowFor is how long the cluster counts as slow after owners were last found to be slow.
 	slowFor = 10 * time.Second
 	// commitOverrun is how long a call waits beyond its deadline for a commit that has begun, because
-	// giving up would leave its outcome unknown. The sum with callWithin is still below the timeout of go-redis.
-	commitOverrun = callWithin / 8
+	// giving up would leave its outcome unknown. The sum with waitWithin is below 2.5 seconds.
+	commitOverrun = 400 * time.Millisecond
 	// overdueCheckEvery is how often a call in a joint transaction checks its owners, once its deadline is near.
 	overdueCheckEvery = 50 * time.Millisecond
 )
@@ -38,8 +43,31 @@ func (s *Store) typeTimeout() time.Duration {
 	return s.member.State().BucketTypes[state.RedisType].Time
 }
 
-// callTime returns the timeout for a call with few keys. It is one second less than the Redis
-// bucket type's timeout, but at least callWithin.
+// waitTime returns how long a client's call with few keys may wait. That is waitWithin, unless the
+// operator has given the Redis bucket type a timeout that is over a second longer.
+func (s *Store) waitTime() time.Duration {
+	if s.typeTimeout() == replica.DefaultTimeout {
+		return waitWithin
+	}
+	return max(s.typeTimeout()-time.Second, waitWithin)
+}
+
+// waitDeadline returns the deadline of a wait that begins now.
+func (s *Store) waitDeadline() time.Time { return clock.Now().Add(s.waitTime()) }
+
+// stepDeadline returns the deadline for the call's next read or step. A call with many keys has more
+// time in all, but does not wait longer for any one of them.
+func (p *activeCall) stepDeadline() time.Time { return earlier(p.deadline, p.store.waitDeadline()) }
+
+func earlier(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return a
+	}
+	return b
+}
+
+// callTime returns how long a call with few keys may take, including the execution of its commands. It
+// is one second less than the Redis bucket type's timeout, but at least callWithin.
 func (s *Store) callTime() time.Duration { return max(s.typeTimeout()-time.Second, callWithin) }
 
 // grace returns how far a call may overrun its deadline while the cluster is slow. It is 0 if the
@@ -99,7 +127,7 @@ func (s *Store) extendedIfSlow(deadline time.Time) time.Time {
 
 // startBy returns when the call stops waiting for its keys, unless it gets a grace period. A
 // transaction that starts with no time left would only delay the next one.
-func (p *activeCall) startBy() time.Time { return p.deadline.Add(-callWithin / 8) }
+func (p *activeCall) startBy() time.Time { return p.deadline.Add(-waitWithin / 8) }
 
 // waitsUntil returns how long the call waits in the member's queue, where it has the given status.
 //

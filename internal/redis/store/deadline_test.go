@@ -24,6 +24,21 @@ func slowAt(slow point, d time.Duration) fault {
 	}
 }
 
+// setTimeout sets the request timeout of the Redis bucket type.
+func (c *cluster) setTimeout(d time.Duration) {
+	c.change(func(s *state.State) {
+		redis := s.BucketTypes[state.RedisType]
+		redis.Time = d
+		s.BucketTypes[state.RedisType] = redis
+	})
+}
+
+// patientTimeout is a request timeout for tests of what happens during a long wait.
+const patientTimeout = 6 * time.Second
+
+// answerWithin is the time in which the manual promises an answer, and resentAfter is the timeout of go-redis.
+const answerWithin, resentAfter = 2500 * time.Millisecond, 3 * time.Second
+
 func TestSlowOwnersOnlyDelayACommand(t *testing.T) {
 	for _, slow := range []struct {
 		at              point
@@ -80,7 +95,7 @@ func TestTransactionsQueueBeyondTheDeadlineOnlyIfOwnersAreSlow(t *testing.T) {
 			if write > c.agreed.Load().Settings.ReadAfter {
 				c.expect("get b", fmt.Sprint(clients))
 			} else {
-				c.equal("all are answered before clients give up", time.Since(began) < 5*time.Second, true)
+				c.equal("all are answered before clients give up", time.Since(began) <= answerWithin, true)
 			}
 		})
 	}
@@ -88,8 +103,8 @@ func TestTransactionsQueueBeyondTheDeadlineOnlyIfOwnersAreSlow(t *testing.T) {
 
 func TestWhenACommandWithoutAnAnswerFails(t *testing.T) {
 	for name, stuck := range map[string]struct{ timeout, lastSync, unsynced, failsAfter time.Duration }{
-		"the disks hang":       {replica.DefaultTimeout, 0, time.Minute, callWithin},
-		"the owners seem well": {replica.DefaultTimeout, 0, 0, callWithin},
+		"the disks hang":       {replica.DefaultTimeout, 0, time.Minute, waitWithin},
+		"the owners seem well": {replica.DefaultTimeout, 0, 0, waitWithin},
 		"the disks are slow":   {replica.DefaultTimeout, time.Second, 0, batchTimeMax},
 		"the timeout is set":   {7 * time.Second, time.Second, 0, 6 * time.Second},
 	} {
@@ -97,11 +112,7 @@ func TestWhenACommandWithoutAnAnswerFails(t *testing.T) {
 			c.answersPings = true
 			c.disks.LastSync = stuck.lastSync
 			c.disks.Unsynced = stuck.unsynced
-			c.change(func(s *state.State) {
-				redis := s.BucketTypes[state.RedisType]
-				redis.Time = stuck.timeout
-				s.BucketTypes[state.RedisType] = redis
-			})
+			c.setTimeout(stuck.timeout)
 			c.setFault(slowAt(beforeWrite, time.Minute))
 			for _, line := range []string{"set k 1", "mset a 1 b 2"} {
 				began := time.Now()
@@ -112,6 +123,41 @@ func TestWhenACommandWithoutAnAnswerFails(t *testing.T) {
 	}
 }
 
+func TestAStallEndsAWriteBeforeClientsResendIt(t *testing.T) {
+	for _, line := range []string{
+		"incr k", "incr a; incr b", "mset" + numbered(" k%d 1", 1000), "mset" + numbered(" {tag}%d 1", 1000), "eval return(1) 2 a b",
+	} {
+		for _, queued := range []time.Duration{0, time.Second, waitWithin} {
+			for working := range int64(4) { // the stall begins at each step of a transaction
+				inCluster(t, func(c *cluster) {
+					var writes atomic.Int64
+					c.setFault(func(_ int, at point) error {
+						if at == beforeWrite && writes.Add(1) > working {
+							time.Sleep(time.Minute)
+						}
+						return nil
+					})
+					call, began := callOf(line), time.Now()
+					call.Queued = queued
+					c.carryOut(gateway, call)
+					isManyKeys := call.KeyCount() > 2 // they get their time even after a wait
+					if took := time.Since(began); took > answerWithin || !isManyKeys && queued+took >= resentAfter {
+						c.Errorf("%.20s, after %v in the queue and %d writes: the answer takes %v", line, queued, working, took)
+					}
+				})
+			}
+		}
+	}
+}
+
+func TestALongExecutionDoesNotCountAsAWait(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.commandTakes = 100 * time.Millisecond
+		c.expect("eval for~i=1,30~do~redis.call('incr',KEYS[2])~end 2 a b", "nil")
+		c.expect("get b", "30")
+	})
+}
+
 func TestAHealthyClusterEndsAReadBeforeClientsGiveUp(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.answersPings = true
@@ -120,11 +166,11 @@ func TestAHealthyClusterEndsAReadBeforeClientsGiveUp(t *testing.T) {
 			if at != beforeRead {
 				return nil
 			}
-			time.Sleep(max(callWithin-time.Since(began), liveness.AnswerWithin))
+			time.Sleep(max(waitWithin-time.Since(began), liveness.AnswerWithin))
 			return errSilent
 		})
 		c.equal("success", c.do(gateway, "mget a b") == "nil nil", false)
-		c.equal("it ends in time", time.Since(began) < 5*time.Second, true)
+		c.equal("it ends in time", time.Since(began) < resentAfter, true)
 	})
 }
 

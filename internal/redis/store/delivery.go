@@ -185,7 +185,9 @@ func ownersOf(clusterState *state.State, id keyset.ID) []ring.MemberID {
 // keepsWaiting reports whether the failure detector recommends waiting longer for the most recently
 // tried owner. In a slow cluster, it considers every owner whose answer is outstanding.
 func (d *batchDelivery) keepsWaiting() bool {
-	timeForAll := min(d.callTime(), batchTimeMax)
+	// The failure detector gives up on an owner after half of this time. That is more than loadFor, and
+	// leaves the next owner a quarter of the call's time.
+	timeForAll := min(d.waitTime()*3/2, batchTimeMax)
 	w := liveness.OwnerWait{
 		Owners:    ownersOf(d.member.State(), d.id),
 		Since:     d.askedAt,
@@ -272,6 +274,8 @@ func (d *batchDelivery) failOverdueSteps() (anyWaits bool) {
 	clusterState := d.member.State()
 	isDue := func(e *pendingStep) bool { return d.isOverdue(now, key, e.deadline) }
 	isLate := now.Sub(d.began) > batchTimeMax || d.isOverdue(now, key, d.began.Add(d.callTime()))
+	// A call with many keys has a later deadline, but not for owners that have failed.
+	isLate = isLate || now.Sub(d.began) >= d.waitTime() && d.checkOwners(key) == liveness.Failed
 	isHopeless := !hasNext && len(d.awaited) == 0 && isPermanent(d.failure)
 	isRefused := !d.refusedAt.IsZero() && now.Sub(d.refusedAt) > refusedFor &&
 		!clusterState.IsHandingOver(clusterState.Partition(key))

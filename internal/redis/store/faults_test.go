@@ -65,8 +65,8 @@ func TestSlowOwnersGetNoSecondRunner(t *testing.T) {
 	})
 }
 
-func TestAnOwnerThatAnswersPingsGetsHalfOfTheTime(t *testing.T) {
-	for freeze, repeats := range map[time.Duration]int64{callWithin / 3: 0, time.Minute: 1} {
+func TestAnOwnerThatAnswersPingsGetsMostOfTheTime(t *testing.T) {
+	for freeze, repeats := range map[time.Duration]int64{waitWithin * 2 / 3: 0, time.Minute: 1} {
 		inCluster(t, func(c *cluster) {
 			c.answersPings = true
 			c.setFault(freezeOnce(0, beforeWrite, freeze))
@@ -245,6 +245,7 @@ func sumOf(words string) (sum int64) {
 
 func TestASlowTransactionKeepsItsLocks(t *testing.T) {
 	inCluster(t, func(c *cluster) {
+		c.setTimeout(patientTimeout)
 		c.change(func(s *state.State) { s.Settings.ReadAfter = time.Second })
 		c.setFault(func(member int, at point) error {
 			if member == gateway && at == afterForward {
@@ -287,6 +288,7 @@ func TestASlowPageIsSentAgainOnlyIfAnOwnerIsSilent(t *testing.T) {
 	for answersPings, tries := range map[bool]int{true: 1, false: 2} {
 		inCluster(t, func(c *cluster) {
 			c.answersPings = answersPings
+			c.setTimeout(patientTimeout)
 			c.setFault(func(_ int, at point) error {
 				if at == beforePageWrite {
 					time.Sleep(time.Second)
@@ -302,6 +304,7 @@ func TestASlowPageIsSentAgainOnlyIfAnOwnerIsSilent(t *testing.T) {
 
 func TestACommandOutlastsASlowHandover(t *testing.T) {
 	inCluster(t, func(c *cluster) {
+		c.setTimeout(patientTimeout)
 		c.change(func(s *state.State) {
 			s.Moves = []replica.Move{{Partition: s.Partition(keyset.Of(command.Key{Name: "k"}).Key())}}
 		})

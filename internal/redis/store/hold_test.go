@@ -45,7 +45,7 @@ func TestAHoldCountsTowardTheDeadline(t *testing.T) {
 			time.AfterFunc(hold.For/2, func() { c.setFault(slowAt(beforeWrite, time.Minute)) })
 			time.Sleep(delayed)
 			reply := c.carryOut(gateway, call)
-			c.equal(line+": "+reply, time.Since(sent).Round(time.Second/2), callWithin)
+			c.equal(line+": "+reply, time.Since(sent).Round(time.Second/2), waitWithin)
 		})
 	}
 }

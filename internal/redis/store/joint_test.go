@@ -225,7 +225,7 @@ func TestAClientThatHasLeftFailsNoOtherCall(t *testing.T) {
 		c.members[gateway].store.recordSlow()
 		var hasHungUp atomic.Bool
 		late := c.client("mset a 0 b 0 own 0")
-		late.call.Delayed = callWithin + time.Second
+		late.call.Delayed = waitWithin + time.Second
 		late.call.HasHungUp = hasHungUp.Load
 		clients := []*requester{c.client(countBoth), late, c.client(countBoth)}
 		run := c.queueUp(clients...)
@@ -251,7 +251,7 @@ func TestEachCallOfAJointTransactionEndsAtItsOwnDeadline(t *testing.T) {
 		inCluster(t, func(c *cluster) {
 			delay.begin(c)
 			clients := []*requester{c.client(countBoth), c.client(countBoth)}
-			clients[0].call.Delayed = callWithin - timeLeft
+			clients[0].call.Delayed = waitWithin - timeLeft
 			c.queueUp(clients...)()
 			c.expectReplies(clients, delay.shared, delay.early, delay.later)
 			c.equal("the time of the first", clients[0].took.Truncate(timeLeft/6), delay.took)
@@ -297,7 +297,7 @@ func TestAKeysetThatCantFinishFailsNoCall(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.stuck.Store(new(keyset.Of(command.Key{Name: "z"})))
 		clients := []*requester{c.client(countBoth), c.client("incr a; incr z")}
-		clients[0].call.Delayed = callWithin / 2
+		clients[0].call.Delayed = waitWithin / 2
 		c.queueUp(clients...)()
 		c.expectReplies(clients, 2, "1 1", "2 1")
 	})
@@ -377,7 +377,7 @@ func TestNoOutcomeIsUnknownWhileAllMembersAnswer(t *testing.T) {
 				c.setFault(slowAt(beforeWrite, writeTakes))
 				clients := []*requester{c.client(countBoth), c.client(countBoth), c.client("incr a; incr z")}
 				for _, one := range clients {
-					one.call.Delayed = callWithin - timeLeft
+					one.call.Delayed = waitWithin - timeLeft
 				}
 				c.queueUp(clients...)()
 				for _, one := range clients {

@@ -78,6 +78,7 @@ func TestWaitersDontAbortALiveTransaction(t *testing.T) {
 		},
 	} {
 		inCluster(t, func(c *cluster) {
+			c.setTimeout(patientTimeout)
 			slowDown(c)
 			var rival sync.WaitGroup
 			rival.Go(func() {
@@ -93,6 +94,7 @@ func TestWaitersDontAbortALiveTransaction(t *testing.T) {
 func TestALargeTransactionOutlastsItsLease(t *testing.T) {
 	const keys = 800
 	inCluster(t, func(c *cluster) {
+		c.setTimeout(patientTimeout)
 		c.setFault(func(member int, at point) error {
 			if member == gateway && at == afterForward {
 				time.Sleep(190 * time.Millisecond)

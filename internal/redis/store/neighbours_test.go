@@ -109,6 +109,7 @@ func TestDeletingShelvedKeysMakesRoomOnAFullDisk(t *testing.T) {
 
 func TestACommandWithManyShelvedKeysFailsNoOther(t *testing.T) {
 	inCluster(t, func(c *cluster) {
+		c.answersPings = true
 		c.do(gateway, fill("mset", "{t}%d "+strings.Repeat(".", 4000)+"%s", 1200))
 		c.limitCaches(2 << 20)
 		c.slowReads(10 * time.Millisecond)

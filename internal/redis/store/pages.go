@@ -114,7 +114,7 @@ type pageFetch struct {
 func (p *keysetPages) fetch(name pageName) (_ *paged.Page, err error) {
 	s := p.store
 	own := &pageFetch{done: make(chan struct{})}
-	deadline := p.deadline()
+	deadline := earlier(p.deadline(), s.extendedIfSlow(s.waitDeadline()))
 	if first, isInFlight := s.fetches.LoadOrStore(name, own); isInFlight {
 		select {
 		case <-first.(*pageFetch).done:

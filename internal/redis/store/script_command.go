@@ -17,7 +17,7 @@ import (
 var scriptHelp = resp.Array(
 	resp.Status("SCRIPT LOAD <script>: stores a script for all members."),
 	resp.Status("SCRIPT EXISTS <sha1> [<sha1> ...]: tells which scripts are stored."),
-	resp.Status("SCRIPT FLUSH [ASYNC|SYNC]: removes all scripts."),
+	resp.Status("SCRIPT FLUSH [ASYNC|SYNC]: removes the scripts that only your user has stored."),
 	resp.Status("SCRIPT KILL: does nothing, because a script ends at its time limit."),
 )
 
@@ -76,23 +76,46 @@ func (p *activeCall) flushScriptsIn(partition ring.PartitionID) error {
 		Heads:    true,
 	}
 	read := func(ask replica.Range) (quorum.Parts, error) {
-		return p.store.readPage(p.ctx, partition, ask, until(p.deadline))
+		return p.store.readPage(p.ctx, partition, ask, until(p.store.waitDeadline()))
 	}
 	for page, err := range ordered.RangePages(first, read) {
 		if err != nil {
 			return err
 		}
 		for _, record := range page.Parts {
-			w := replica.Write{
-				Key:     scriptKey(record.Name),
-				Delete:  true,
-				Request: newRequestID(),
-				Options: until(p.deadline),
-			}
-			if _, err := p.store.member.Write(p.ctx, w); err != nil {
+			if err := p.flushScript(scriptKey(record.Name)); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// flushScript deletes a script if the caller may flush it.
+func (p *activeCall) flushScript(k replica.Key) error {
+	deadline := p.store.waitDeadline()
+	found, err := p.store.read(k, deadline)
+	if err != nil || found.context.Empty() || !mayFlush(p.caller, ownerIn(found)) {
+		return err
+	}
+	_, err = p.store.member.Write(p.ctx, replica.Write{
+		Key:     k,
+		Delete:  true,
+		IfMatch: true,
+		Context: found.context,
+		Request: newRequestID(),
+		Options: until(deadline),
+	})
+	if isConflict(err) { // the script was flushed, or stored again since the flush began
+		return nil
+	}
+	return err
+}
+
+// mayFlush reports whether SCRIPT FLUSH removes a script with the given owner: see storedScript.
+func mayFlush(c Caller, owner string) bool {
+	if c.User() == "" { // accounts are off
+		return true
+	}
+	return owner == c.User() || owner == "" && c.IsAdministrator()
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/format/resp"
@@ -26,90 +27,156 @@ const (
 	trustedFor = time.Second
 	// trustedBytesMax limits the size of a member's cache of script sources.
 	trustedBytesMax = 4 << 20
+	// ownerMeta is the metadata key under which a stored script names its owner.
+	ownerMeta = "user"
+	// storeAttemptsMax limits the attempts to store a script. Two may lose against other clients, which
+	// store it and make it shared, and one may meet a hung owner.
+	storeAttemptsMax = 4
 )
 
 func scriptKey(digest string) replica.Key {
 	return replica.Key{Type: state.RedisType, Bucket: scriptsBucket, Key: digest}
 }
 
+// A storedScript is a script that the cluster stores. Every user may run it.
+type storedScript struct {
+	source string
+	// owner is the only user who has stored the script, and may therefore flush it. It is empty if several
+	// users have stored the script, or a client without a user, or a release before 0.9.
+	owner string
+}
+
+// scriptIn returns the script that found holds, if it has the given digest.
+func scriptIn(found storedValue, digest string) (s storedScript, ok bool) {
+	s.source = string(found.value)
+	s.owner = ownerIn(found)
+	// Verify the digest. Otherwise a user with write access to the scripts bucket could make other
+	// users run arbitrary code.
+	return s, !found.context.Empty() && script.Digest(s.source) == digest
+}
+
+func ownerIn(found storedValue) string {
+	for _, m := range found.meta {
+		if m.Key == ownerMeta {
+			return m.Value
+		}
+	}
+	return ""
+}
+
+// isKeptFor reports whether the script is safe from the flushes of all other users, except administrators.
+func (s storedScript) isKeptFor(c Caller) bool { return s.owner == "" || s.owner == c.User() }
+
 // A scriptCache holds the scripts that were recently read from or written to the cluster. It is
 // safe for concurrent use.
 type scriptCache struct {
 	mu struct {
 		sync.Mutex
-		sources map[string]string // by digest
+		scripts map[string]storedScript // by digest
 		bytes   int
 		until   time.Time
 	}
 }
 
-func (s *scriptCache) find(digest string) (source string, ok bool) {
+func (s *scriptCache) find(digest string) (found storedScript, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	source, ok = s.mu.sources[digest]
-	return source, ok && clock.Now().Before(s.mu.until)
+	found, ok = s.mu.scripts[digest]
+	return found, ok && clock.Now().Before(s.mu.until)
 }
 
-func (s *scriptCache) remember(digest, source string) {
+func (s *scriptCache) remember(digest string, stored storedScript) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if now := clock.Now(); !now.Before(s.mu.until) || s.mu.bytes > trustedBytesMax {
-		s.mu.sources = make(map[string]string)
+		s.mu.scripts = make(map[string]storedScript)
 		s.mu.bytes = 0
 		s.mu.until = now.Add(trustedFor)
 	}
-	if _, ok := s.mu.sources[digest]; !ok {
-		s.mu.sources[strings.Clone(digest)] = strings.Clone(source)
-		s.mu.bytes += len(digest) + len(source)
+	if _, ok := s.mu.scripts[digest]; !ok {
+		s.mu.bytes += len(digest) + len(stored.source)
 	}
+	s.mu.scripts[strings.Clone(digest)] = storedScript{source: strings.Clone(stored.source), owner: stored.owner}
 }
 
 func (s *scriptCache) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mu.sources, s.mu.until = nil, time.Time{}
+	s.mu.scripts, s.mu.until = nil, time.Time{}
 }
 
 // findScript returns the source of a stored script.
 func (p *activeCall) findScript(digest string) (source string, ok bool, _ error) {
-	if source, ok = p.store.scripts.find(digest); ok || len(digest) != 2*sha1.Size {
-		return source, ok, nil
+	if cached, ok := p.store.scripts.find(digest); ok || len(digest) != 2*sha1.Size {
+		return cached.source, ok, nil
 	}
 	found, err := p.store.read(scriptKey(digest), p.deadline)
-	// Verify the digest. Otherwise a user with write access to the scripts bucket could make other
-	// users run arbitrary code.
-	source = string(found.value)
-	if found.context.Empty() || script.Digest(source) != digest {
+	stored, ok := scriptIn(found, digest)
+	if !ok {
 		return "", false, err
 	}
-	p.store.scripts.remember(digest, source)
-	return source, true, nil
+	p.store.scripts.remember(digest, stored)
+	return stored.source, true, nil
 }
 
-// storeScript stores a script for the whole cluster. Unless isForEver is set, the script expires
-// after evalTTL, and does not replace a stored copy.
+// storeScript stores a script for the whole cluster, so that no other user can flush it. Unless isForEver
+// is set, a new script expires after evalTTL.
 func (p *activeCall) storeScript(source string, isForEver bool) error {
 	if most := p.store.member.State().Settings.ValueBytesMax; len(source) > most {
 		return replica.Errorf(replica.KindInvalid,
 			"can't store the script: it is longer than %d bytes (value_bytes_max)", most)
 	}
-	if err := p.store.engine.Check(source); err != nil {
-		return err
-	}
-	w := replica.Write{Key: scriptKey(script.Digest(source)), Value: []byte(source), ContentType: "text/x-lua"}
-	if !isForEver {
-		w.IfAbsent = true
-		w.Expiry = p.store.member.TimeOfDay().Latest.Add(evalTTL).UnixMilli()
-	}
-	err := p.store.tryWrite(p.ctx, p.store.member.Write, w, p.deadline)
-	if err != nil && !isPermanent(err) {
-		w.Once = true
+	digest, bypassesOwners := script.Digest(source), false
+	for attempt := 1; ; attempt++ {
+		found, err := p.store.read(scriptKey(digest), p.deadline)
+		if err != nil {
+			return err
+		}
+		stored, isStored := scriptIn(found, digest)
+		if isStored && stored.isKeptFor(p.caller) && (!isForEver || found.expiry == 0) {
+			p.store.scripts.remember(digest, stored)
+			return nil
+		}
+		if err := p.store.engine.Check(source); err != nil {
+			return err
+		}
+		next := storedScript{source: source, owner: p.caller.User()}
+		if isStored && stored.owner != next.owner {
+			next.owner = ""
+		}
+		w := scriptWrite(digest, next, found)
+		w.Once = bypassesOwners
+		if wasForEver := isStored && found.expiry == 0; !isForEver && !wasForEver {
+			w.Expiry = p.store.member.TimeOfDay().Latest.Add(evalTTL).UnixMilli()
+		}
 		err = p.store.tryWrite(p.ctx, p.store.member.Write, w, p.deadline)
+		switch {
+		case err == nil:
+			p.store.scripts.remember(digest, next)
+			return nil
+		case attempt == storeAttemptsMax, isPermanent(err) && !isConflict(err):
+			return err
+		case !isConflict(err):
+			bypassesOwners = true
+		}
 	}
-	if err == nil {
-		p.store.scripts.remember(w.Key.Key, source)
+}
+
+// scriptWrite returns the write that stores s, on the condition that its key is still as it was found.
+func scriptWrite(digest string, s storedScript, found storedValue) replica.Write {
+	w := replica.Write{Key: scriptKey(digest), Value: []byte(s.source), ContentType: "text/x-lua", Context: found.context}
+	w.IfAbsent = found.context.Empty()
+	w.IfMatch = !w.IfAbsent
+	if s.owner != "" {
+		w.Meta = []causal.Meta{{Key: ownerMeta, Value: s.owner}}
 	}
-	return err
+	return w
+}
+
+// isConflict reports whether a conditional write has failed because another write came first.
+func isConflict(err error) bool {
+	kind := replica.KindOf(err)
+	return kind == replica.KindPrecondition || kind == replica.KindAborted
 }
 
 // digestIn returns the digest of the script in an EVAL or EVALSHA command, and reports whether args
@@ -137,12 +204,12 @@ func (p *activeCall) fillInKnownScripts() bool {
 		case row.Name == "script":
 			return false
 		case row.Is(command.Scripted):
-			digest, _ := digestIn(row, args)
-			source, ok := p.store.scripts.find(digest)
-			if !ok {
+			digest, hasSource := digestIn(row, args)
+			cached, ok := p.store.scripts.find(digest)
+			if !ok || hasSource && !cached.isKeptFor(p.caller) {
 				return false
 			}
-			p.step.Commands[i] = withSource(row, args, source)
+			p.step.Commands[i] = withSource(row, args, cached.source)
 		}
 	}
 	return p.step.Size() <= batchBytesMax
@@ -175,13 +242,15 @@ func (p *activeCall) fillInScripts() (err error) {
 
 func (p *activeCall) fillInScript(row *command.Spec, args []string) ([]string, error) {
 	digest, hasSource := digestIn(row, args)
-	switch source, ok, err := p.findScript(digest); {
-	case !hasSource && ok:
-		return withSource(row, args, source), nil
-	case !hasSource:
-		return args, err // unknown digest: keep the EVALSHA, which will fail with NOSCRIPT
-	case !ok && err == nil:
-		_ = p.storeScript(args[1], false) // EVAL works even if this fails, and reports compile errors itself
+	if hasSource {
+		if cached, ok := p.store.scripts.find(digest); !ok || !cached.isKeptFor(p.caller) {
+			_ = p.storeScript(args[1], false) // EVAL works even if this fails, and reports compile errors itself
+		}
+		return args, nil
 	}
-	return args, nil
+	source, ok, err := p.findScript(digest)
+	if !ok {
+		return args, err // unknown digest: keep the EVALSHA, which will fail with NOSCRIPT
+	}
+	return withSource(row, args, source), nil
 }

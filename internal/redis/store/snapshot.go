@@ -47,7 +47,7 @@ func (p *activeCall) snap(ids []keyset.ID, now time.Time, memory *memoryReservat
 	}
 	hasChanged := make([]bool, len(ids))
 	compare := func(i int) error {
-		found, err := p.store.read(ids[i].Key(), p.deadline)
+		found, err := p.store.read(ids[i].Key(), p.stepDeadline())
 		hasChanged[i] = found.version() != versions[i]
 		return err
 	}
@@ -79,7 +79,7 @@ func (p *activeCall) loadUnexpired(
 	id keyset.ID, now time.Time, memory *memoryReservation,
 ) (*keyset.Keyset, causal.Ballot, error) {
 	for isTidied := false; ; isTidied = true {
-		found, err := p.store.read(id.Key(), p.deadline)
+		found, err := p.store.read(id.Key(), p.stepDeadline())
 		if err != nil {
 			return nil, 0, err
 		}
@@ -90,7 +90,7 @@ func (p *activeCall) loadUnexpired(
 		if isTidied || !g.HasExpired(now) {
 			return g, found.version(), memory.grow(len(found.value))
 		}
-		if _, err := p.store.take(id, keyset.Step{}, p.deadline); err != nil {
+		if _, err := p.store.take(id, keyset.Step{}, p.stepDeadline()); err != nil {
 			return nil, 0, err
 		}
 	}

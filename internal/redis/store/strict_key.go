@@ -22,13 +22,16 @@ import (
 type storedValue struct {
 	value   []byte
 	context causal.Context
+	meta    []causal.Meta
+	expiry  int64
 }
 
 func storedIn(o causal.Object) storedValue {
 	if !o.IsRegister() || !o.Live() {
 		return storedValue{}
 	}
-	return storedValue{o.State().Value, register.ContextFor(o)}
+	current := o.State()
+	return storedValue{value: current.Value, context: register.ContextFor(o), meta: current.Meta, expiry: current.Expiry}
 }
 
 func (s storedValue) version() causal.Ballot { return register.Version(s.context) }

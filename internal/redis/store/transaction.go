@@ -26,7 +26,7 @@ func timeFor(keys int) time.Duration {
 }
 
 var errTooManyKeysets = replica.Errorf(replica.KindInvalid,
-	"too many keys: a transaction or script may use at most %d keys with different {tags}: send it in parts, "+
+	"too many keys: a command, transaction or script is atomic, and so may use at most %d keys with different {tags}: send it in parts, "+
 		"or use one of the databases 16 to 31, where all keys have one tag", keysetsMax)
 
 var errTooManyNames = replica.Errorf(replica.KindInvalid,
@@ -207,12 +207,16 @@ func (t *transaction) resetDraft() error {
 func (t *transaction) execute() (callOutput, error) {
 	// Reruns of the commands share one time budget. An endless script then fails with a time limit
 	// error, rather than with a misleading error about unavailable owners.
-	timeLeft := t.until.Sub(t.began) - t.call.Delayed - t.executedFor
+	timeLeft := t.callTime() + timeFor(len(t.isLocked)) - t.call.Delayed - t.executedFor
 	if t.call.IsJoined {
 		timeLeft = min(timeLeft, jointPassFor-t.executedFor)
 	}
 	t.draft.IsTimeUp = timeLimit(min(callWithin, timeLeft))
-	defer func(began time.Time) { t.executedFor += time.Since(began) }(clock.Now())
+	defer func(began time.Time) {
+		took := time.Since(began)
+		t.executedFor += took
+		t.until = t.until.Add(took) // the deadline limits only the waits
+	}(clock.Now())
 	// Give page loads a slightly later deadline than the commands, so that slow commands fail with a
 	// time limit error rather than a read timeout.
 	t.usePagesUntil(clock.Now().Add(callWithin+callWithin/8), &t.memory)

@@ -21,6 +21,23 @@ func TestThreeMembers(t *testing.T) {
 	c.testNoMajority(t)
 }
 
+// If each command waited in turn, go-redis would time out, and send the whole pipeline again.
+func TestATimeoutEndsItsPipeline(t *testing.T) {
+	c := startWith(t, 3, "")
+	conn := c.dial(t, "m1")
+	c.Cut("m1")
+	conn.Send("INCR first", "PING", "INCR later")
+	if reply := conn.Next(); !strings.HasPrefix(reply, "-UNKNOWN") && !strings.HasPrefix(reply, "-UNAVAILABLE") {
+		t.Fatalf("without a majority, the reply is %s", reply)
+	}
+	conn.Expect("PONG")
+	conn.Expect("-UNAVAILABLE ... its pipeline has timed out")
+	if err := c.Heal(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	wait.Until(t, "the connection serves again", func() bool { return conn.Do("GET later") == "nil" })
+}
+
 func (c cluster) testChannels(t testing.TB) {
 	first, second, publisher := c.dial(t, "m1"), c.dial(t, "m2"), c.dial(t, "m3")
 	first.Talk(`SUBSCRIBE a* "a\xff" => ... => ...`)
