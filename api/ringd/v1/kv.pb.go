@@ -9,13 +9,12 @@
 package ringdv1
 
 import (
-	reflect "reflect"
-	sync "sync"
-	unsafe "unsafe"
-
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
+	reflect "reflect"
+	sync "sync"
+	unsafe "unsafe"
 )
 
 const (
@@ -2510,7 +2509,7 @@ func (x *PipelineResponses) GetResponses() []*PipelineResponse {
 // ErrorDetail describes an error.
 type ErrorDetail struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// code is the gRPC status code.
+	// code is the gRPC status code. With maybe_applied, it names the cause, and the call's status is DEADLINE_EXCEEDED.
 	Code    int32  `protobuf:"varint,1,opt,name=code,proto3" json:"code,omitempty"`
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// field is the field that is wrong, for INVALID_ARGUMENT.
@@ -3437,66 +3436,63 @@ func file_ringd_v1_kv_proto_rawDescGZIP() []byte {
 	return file_ringd_v1_kv_proto_rawDescData
 }
 
-var (
-	file_ringd_v1_kv_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-	file_ringd_v1_kv_proto_msgTypes  = make([]protoimpl.MessageInfo, 40)
-	file_ringd_v1_kv_proto_goTypes   = []any{
-		PutRequest_Return(0),              // 0: ringd.v1.PutRequest.Return
-		(*Sibling)(nil),                   // 1: ringd.v1.Sibling
-		(*GetRequest)(nil),                // 2: ringd.v1.GetRequest
-		(*GetResponse)(nil),               // 3: ringd.v1.GetResponse
-		(*PutRequest)(nil),                // 4: ringd.v1.PutRequest
-		(*PutResponse)(nil),               // 5: ringd.v1.PutResponse
-		(*DeleteRequest)(nil),             // 6: ringd.v1.DeleteRequest
-		(*DeleteResponse)(nil),            // 7: ringd.v1.DeleteResponse
-		(*OverwriteRequest)(nil),          // 8: ringd.v1.OverwriteRequest
-		(*ExpireRequest)(nil),             // 9: ringd.v1.ExpireRequest
-		(*ExpireResponse)(nil),            // 10: ringd.v1.ExpireResponse
-		(*InsertRequest)(nil),             // 11: ringd.v1.InsertRequest
-		(*InsertResponse)(nil),            // 12: ringd.v1.InsertResponse
-		(*PatchRequest)(nil),              // 13: ringd.v1.PatchRequest
-		(*BatchGetRequest)(nil),           // 14: ringd.v1.BatchGetRequest
-		(*BatchGetResponse)(nil),          // 15: ringd.v1.BatchGetResponse
-		(*BatchPutRequest)(nil),           // 16: ringd.v1.BatchPutRequest
-		(*BatchPutResponse)(nil),          // 17: ringd.v1.BatchPutResponse
-		(*ListKeysRequest)(nil),           // 18: ringd.v1.ListKeysRequest
-		(*ListKeysResponse)(nil),          // 19: ringd.v1.ListKeysResponse
-		(*ListBucketsRequest)(nil),        // 20: ringd.v1.ListBucketsRequest
-		(*ListBucketsResponse)(nil),       // 21: ringd.v1.ListBucketsResponse
-		(*TransactRequest)(nil),           // 22: ringd.v1.TransactRequest
-		(*TransactResponse)(nil),          // 23: ringd.v1.TransactResponse
-		(*PipelineRequest)(nil),           // 24: ringd.v1.PipelineRequest
-		(*PipelineRequests)(nil),          // 25: ringd.v1.PipelineRequests
-		(*PipelineResponse)(nil),          // 26: ringd.v1.PipelineResponse
-		(*PipelineResponses)(nil),         // 27: ringd.v1.PipelineResponses
-		(*ErrorDetail)(nil),               // 28: ringd.v1.ErrorDetail
-		nil,                               // 29: ringd.v1.Sibling.MetadataEntry
-		nil,                               // 30: ringd.v1.PutRequest.MetadataEntry
-		nil,                               // 31: ringd.v1.OverwriteRequest.MetadataEntry
-		nil,                               // 32: ringd.v1.InsertRequest.MetadataEntry
-		nil,                               // 33: ringd.v1.PatchRequest.MetadataEntry
-		(*BatchGetResponse_Result)(nil),   // 34: ringd.v1.BatchGetResponse.Result
-		(*BatchPutResponse_Result)(nil),   // 35: ringd.v1.BatchPutResponse.Result
-		(*TransactRequest_Condition)(nil), // 36: ringd.v1.TransactRequest.Condition
-		(*TransactRequest_Put)(nil),       // 37: ringd.v1.TransactRequest.Put
-		(*TransactRequest_Operation)(nil), // 38: ringd.v1.TransactRequest.Operation
-		nil,                               // 39: ringd.v1.TransactRequest.Put.MetadataEntry
-		(*TransactResponse_Result)(nil),   // 40: ringd.v1.TransactResponse.Result
-		(*Key)(nil),                       // 41: ringd.v1.Key
-		(*Count)(nil),                     // 42: ringd.v1.Count
-		(*durationpb.Duration)(nil),       // 43: google.protobuf.Duration
-		(*WriteOptions)(nil),              // 44: ringd.v1.WriteOptions
-		(*UpdateRequest)(nil),             // 45: ringd.v1.UpdateRequest
-		(*FetchRequest)(nil),              // 46: ringd.v1.FetchRequest
-		(*CallRequest)(nil),               // 47: ringd.v1.CallRequest
-		(*IncrementRequest)(nil),          // 48: ringd.v1.IncrementRequest
-		(*UpdateResponse)(nil),            // 49: ringd.v1.UpdateResponse
-		(*FetchResponse)(nil),             // 50: ringd.v1.FetchResponse
-		(*CallResponse)(nil),              // 51: ringd.v1.CallResponse
-		(*IncrementResponse)(nil),         // 52: ringd.v1.IncrementResponse
-	}
-)
-
+var file_ringd_v1_kv_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_ringd_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_ringd_v1_kv_proto_goTypes = []any{
+	(PutRequest_Return)(0),            // 0: ringd.v1.PutRequest.Return
+	(*Sibling)(nil),                   // 1: ringd.v1.Sibling
+	(*GetRequest)(nil),                // 2: ringd.v1.GetRequest
+	(*GetResponse)(nil),               // 3: ringd.v1.GetResponse
+	(*PutRequest)(nil),                // 4: ringd.v1.PutRequest
+	(*PutResponse)(nil),               // 5: ringd.v1.PutResponse
+	(*DeleteRequest)(nil),             // 6: ringd.v1.DeleteRequest
+	(*DeleteResponse)(nil),            // 7: ringd.v1.DeleteResponse
+	(*OverwriteRequest)(nil),          // 8: ringd.v1.OverwriteRequest
+	(*ExpireRequest)(nil),             // 9: ringd.v1.ExpireRequest
+	(*ExpireResponse)(nil),            // 10: ringd.v1.ExpireResponse
+	(*InsertRequest)(nil),             // 11: ringd.v1.InsertRequest
+	(*InsertResponse)(nil),            // 12: ringd.v1.InsertResponse
+	(*PatchRequest)(nil),              // 13: ringd.v1.PatchRequest
+	(*BatchGetRequest)(nil),           // 14: ringd.v1.BatchGetRequest
+	(*BatchGetResponse)(nil),          // 15: ringd.v1.BatchGetResponse
+	(*BatchPutRequest)(nil),           // 16: ringd.v1.BatchPutRequest
+	(*BatchPutResponse)(nil),          // 17: ringd.v1.BatchPutResponse
+	(*ListKeysRequest)(nil),           // 18: ringd.v1.ListKeysRequest
+	(*ListKeysResponse)(nil),          // 19: ringd.v1.ListKeysResponse
+	(*ListBucketsRequest)(nil),        // 20: ringd.v1.ListBucketsRequest
+	(*ListBucketsResponse)(nil),       // 21: ringd.v1.ListBucketsResponse
+	(*TransactRequest)(nil),           // 22: ringd.v1.TransactRequest
+	(*TransactResponse)(nil),          // 23: ringd.v1.TransactResponse
+	(*PipelineRequest)(nil),           // 24: ringd.v1.PipelineRequest
+	(*PipelineRequests)(nil),          // 25: ringd.v1.PipelineRequests
+	(*PipelineResponse)(nil),          // 26: ringd.v1.PipelineResponse
+	(*PipelineResponses)(nil),         // 27: ringd.v1.PipelineResponses
+	(*ErrorDetail)(nil),               // 28: ringd.v1.ErrorDetail
+	nil,                               // 29: ringd.v1.Sibling.MetadataEntry
+	nil,                               // 30: ringd.v1.PutRequest.MetadataEntry
+	nil,                               // 31: ringd.v1.OverwriteRequest.MetadataEntry
+	nil,                               // 32: ringd.v1.InsertRequest.MetadataEntry
+	nil,                               // 33: ringd.v1.PatchRequest.MetadataEntry
+	(*BatchGetResponse_Result)(nil),   // 34: ringd.v1.BatchGetResponse.Result
+	(*BatchPutResponse_Result)(nil),   // 35: ringd.v1.BatchPutResponse.Result
+	(*TransactRequest_Condition)(nil), // 36: ringd.v1.TransactRequest.Condition
+	(*TransactRequest_Put)(nil),       // 37: ringd.v1.TransactRequest.Put
+	(*TransactRequest_Operation)(nil), // 38: ringd.v1.TransactRequest.Operation
+	nil,                               // 39: ringd.v1.TransactRequest.Put.MetadataEntry
+	(*TransactResponse_Result)(nil),   // 40: ringd.v1.TransactResponse.Result
+	(*Key)(nil),                       // 41: ringd.v1.Key
+	(*Count)(nil),                     // 42: ringd.v1.Count
+	(*durationpb.Duration)(nil),       // 43: google.protobuf.Duration
+	(*WriteOptions)(nil),              // 44: ringd.v1.WriteOptions
+	(*UpdateRequest)(nil),             // 45: ringd.v1.UpdateRequest
+	(*FetchRequest)(nil),              // 46: ringd.v1.FetchRequest
+	(*CallRequest)(nil),               // 47: ringd.v1.CallRequest
+	(*IncrementRequest)(nil),          // 48: ringd.v1.IncrementRequest
+	(*UpdateResponse)(nil),            // 49: ringd.v1.UpdateResponse
+	(*FetchResponse)(nil),             // 50: ringd.v1.FetchResponse
+	(*CallResponse)(nil),              // 51: ringd.v1.CallResponse
+	(*IncrementResponse)(nil),         // 52: ringd.v1.IncrementResponse
+}
 var file_ringd_v1_kv_proto_depIdxs = []int32{
 	29, // 0: ringd.v1.Sibling.metadata:type_name -> ringd.v1.Sibling.MetadataEntry
 	41, // 1: ringd.v1.GetRequest.key:type_name -> ringd.v1.Key

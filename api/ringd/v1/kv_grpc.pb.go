@@ -10,7 +10,6 @@ package ringdv1
 
 import (
 	context "context"
-
 	grpc "google.golang.org/grpc"
 	codes "google.golang.org/grpc/codes"
 	status "google.golang.org/grpc/status"
@@ -45,7 +44,7 @@ const (
 //   - FAILED_PRECONDITION: the condition if_absent or if_match is not met.
 //   - ABORTED: the key changed while the condition was checked.
 //   - UNAVAILABLE: not enough owners answered.
-//   - DEADLINE_EXCEEDED: the outcome is unknown.
+//   - DEADLINE_EXCEEDED: the outcome is unknown. Every error with maybe_applied has this status.
 //   - RESOURCE_EXHAUSTED: the member has too much to do, and did nothing.
 //   - UNAUTHENTICATED, PERMISSION_DENIED: see Accounts. A write with a condition or with return needs a grant to read, too.
 //
@@ -213,7 +212,7 @@ type KV_PipelineClient = grpc.BidiStreamingClient[PipelineRequests, PipelineResp
 //   - FAILED_PRECONDITION: the condition if_absent or if_match is not met.
 //   - ABORTED: the key changed while the condition was checked.
 //   - UNAVAILABLE: not enough owners answered.
-//   - DEADLINE_EXCEEDED: the outcome is unknown.
+//   - DEADLINE_EXCEEDED: the outcome is unknown. Every error with maybe_applied has this status.
 //   - RESOURCE_EXHAUSTED: the member has too much to do, and did nothing.
 //   - UNAUTHENTICATED, PERMISSION_DENIED: see Accounts. A write with a condition or with return needs a grant to read, too.
 //
@@ -252,35 +251,27 @@ type UnimplementedKVServer struct{}
 func (UnimplementedKVServer) Get(context.Context, *GetRequest) (*GetResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Get not implemented")
 }
-
 func (UnimplementedKVServer) GetInParts(*GetRequest, grpc.ServerStreamingServer[GetResponse]) error {
 	return status.Error(codes.Unimplemented, "method GetInParts not implemented")
 }
-
 func (UnimplementedKVServer) Put(context.Context, *PutRequest) (*PutResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Put not implemented")
 }
-
 func (UnimplementedKVServer) Delete(context.Context, *DeleteRequest) (*DeleteResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Delete not implemented")
 }
-
 func (UnimplementedKVServer) BatchGet(context.Context, *BatchGetRequest) (*BatchGetResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method BatchGet not implemented")
 }
-
 func (UnimplementedKVServer) BatchPut(context.Context, *BatchPutRequest) (*BatchPutResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method BatchPut not implemented")
 }
-
 func (UnimplementedKVServer) ListKeys(*ListKeysRequest, grpc.ServerStreamingServer[ListKeysResponse]) error {
 	return status.Error(codes.Unimplemented, "method ListKeys not implemented")
 }
-
 func (UnimplementedKVServer) ListBuckets(*ListBucketsRequest, grpc.ServerStreamingServer[ListBucketsResponse]) error {
 	return status.Error(codes.Unimplemented, "method ListBuckets not implemented")
 }
-
 func (UnimplementedKVServer) Pipeline(grpc.BidiStreamingServer[PipelineRequests, PipelineResponses]) error {
 	return status.Error(codes.Unimplemented, "method Pipeline not implemented")
 }
@@ -575,7 +566,6 @@ type UnimplementedValuesServer struct{}
 func (UnimplementedValuesServer) Overwrite(context.Context, *OverwriteRequest) (*PutResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Overwrite not implemented")
 }
-
 func (UnimplementedValuesServer) Expire(context.Context, *ExpireRequest) (*ExpireResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Expire not implemented")
 }
