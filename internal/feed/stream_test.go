@@ -184,11 +184,11 @@ func TestStreamsEndWithTheirFeed(t *testing.T) {
 func TestJoinIsChecked(t *testing.T) {
 	type join = ringdv1.GroupChangesRequest_Join
 	for j, want := range map[*join]codes.Code{
-		{BucketType: "t", Group: strings.Repeat("g", 64)}:         codes.OK,
-		{BucketType: "t", Group: strings.Repeat("g", 65)}:         codes.InvalidArgument,
-		{BucketType: "t", Group: "g", Bucket: make([]byte, 1025)}: codes.InvalidArgument,
-		{BucketType: "t", Group: "g", Resumes: true}:              codes.FailedPrecondition,
-		{BucketType: "t", Group: "g", FromNow: true}:              codes.OK,
+		{BucketType: "t", Group: strings.Repeat("g", 64)}:          codes.OK,
+		{BucketType: "t", Group: strings.Repeat("g", 65)}:          codes.InvalidArgument,
+		{BucketType: "t", Group: "g", Bucket: make([]byte, 1<<17)}: codes.InvalidArgument,
+		{BucketType: "t", Group: "g", Resumes: true}:               codes.FailedPrecondition,
+		{BucketType: "t", Group: "g", FromNow: true}:               codes.OK,
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			fake := feed.NewFake()

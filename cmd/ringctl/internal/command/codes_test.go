@@ -17,7 +17,7 @@ func TestExitCodes(t *testing.T) {
 	s := startReal(t)
 	s.ok("put", "b", "one", "1")
 	s.ok("put", "b", "two", "1")
-	s.ok("put", "b", "two", "2")
+	s.ok("put", "b", "two", "2", "--overwrite=false")
 	other := strings.TrimSpace(s.ok("get", "b", "one", "--context-only"))
 	for _, c := range []struct {
 		code exit.Code
@@ -48,7 +48,7 @@ func TestExitCodes(t *testing.T) {
 		{exit.Usage, "context", []string{"put", "b", "two", "v", "--context", base64.StdEncoding.EncodeToString([]byte("garbage"))}},
 		{exit.Usage, "w is 4", []string{"put", "b", "k", "v", "--w", "4"}},
 		{exit.Usage, "above the limit of 1048576", []string{"put", "b", "k", strings.Repeat("v", 1<<20+1)}},
-		{exit.Usage, "key: has 1025 bytes", []string{"get", "b", strings.Repeat("k", 1025)}},
+		{exit.Usage, "key: has 1025 bytes", []string{"put", "b", strings.Repeat("k", 1025), "v"}},
 		{exit.Usage, "too many", []string{"ring", "b", "k"}},
 		{exit.Usage, "--key takes BUCKET and KEY", []string{"ring", "--key", "b"}},
 		{exit.Usage, "partition", []string{"ring", "--partition", "8"}},

@@ -59,7 +59,7 @@ func TestExportScansLargeBuckets(t *testing.T) {
 	s := startCountedExports(t, numbered(keys))
 	for i := range special {
 		key := func(kind int) string { return fmt.Sprintf("k%04d", kind*special+i) }
-		s.ok("put", "b", key(0), "a sibling")
+		s.ok("put", "b", key(0), "a sibling", "--overwrite=false")
 		s.ok("put", "b", key(1), "\xff", "--overwrite", "--ttl", "1h", "--content-type", "a/b", "--meta", "c=d")
 		s.ok("delete", "b", key(2))
 		s.ok("put", "small", key(0), "v")

@@ -14,7 +14,7 @@ func TestTerminalShowsStoredTextAsText(t *testing.T) {
 	const bad = "\x1b]0;title\x07\u009b31m\u202egnp\r"
 	s.ok("put", "b", "k", "\x9b"+bad+"\n", "--content-type", bad)
 	s.ok("put", "b", "two", bad, "--content-type", "a"+bad)
-	s.ok("put", "b", "two", bad, "--content-type", "b"+bad)
+	s.ok("put", "b", "two", bad, "--content-type", "b"+bad, "--overwrite=false")
 	s.ok("put", "b", "\x9b"+bad, "v")
 	const sets = "--bucket-type=sets"
 	s.ok("bucket-type", "create", "sets", "--data", "set")

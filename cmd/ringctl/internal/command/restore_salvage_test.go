@@ -180,7 +180,7 @@ func TestRestoreOfDataFromATimeOfHigherLimits(t *testing.T) {
 	e.runAll("bucket-type create plain --n 1; bucket-type create strict --strict")
 	e.runAll("bucket-type create set --data set; bucket-type create register --data register")
 	for i := range 12 {
-		e.runAll(fmt.Sprintf("put bucket key%d value%d --bucket-type plain --content-type text/plain", i/2, i))
+		e.runAll(fmt.Sprintf("put bucket key%d value%d --bucket-type plain --content-type text/plain --overwrite=false", i/2, i))
 	}
 	e.runAll("put bucket key value --bucket-type strict; set add bucket key element --bucket-type set")
 	e.runAll("register assign bucket key value --bucket-type register")

@@ -45,7 +45,7 @@ func TestHelpFitsTerminal(t *testing.T) {
 		}
 	}
 	walk(newRoot(cli.NewSession(t.Context(), nil, func(string) string { return "" }, cli.Streams{}), "test"))
-	mentions(t, s.onTerminal(80, "help", "put"), "'{\"eggs\":6}' \\\n      --context \"$(ringctl get carts bob --context-only)\" --if-match\n")
+	mentions(t, s.onTerminal(80, "help", "put"), "'{\"eggs\":6}' \\\n      --context \"$(ringctl get carts bob --context-only)\"\n")
 }
 
 func TestTablesFitTerminal(t *testing.T) {
@@ -56,7 +56,7 @@ func TestTablesFitTerminal(t *testing.T) {
 	s := startReal(t)
 	s.ok("bucket-type", "create", "wide", "--index", strings.Repeat("宽1", 30))
 	s.ok("put", "b", "k", "one", "--content-type", "text/plain; charset=utf-8")
-	s.ok("put", "b", "k", strings.Repeat("two ", 20))
+	s.ok("put", "b", "k", strings.Repeat("two ", 20), "--overwrite=false")
 	for _, typed := range []string{"bucket-type list", "bucket-type describe wide", "get b k", "inspect b k"} {
 		s.fits(strings.Fields(typed)...)
 	}

@@ -50,7 +50,7 @@ function withoutAccounts() {
 
   it('shows stored names and values as text', async () => {
     await cluster.ringctl('put', MARKUP, MARKUP, `${MARKUP}\u202e`, '--meta', `by=${MARKUP}`, '--content-type', 'text/html');
-    await cluster.ringctl('put', MARKUP, MARKUP, '--file', cluster.file('binary', Buffer.from([0, 255, 16])));
+    await cluster.ringctl('put', MARKUP, MARKUP, '--file', cluster.file('binary', Buffer.from([0, 255, 16])), '--overwrite=false');
     await visitor.readKey('default', MARKUP, MARKUP);
     await visitor.sees('#key-result h3', `${MARKUP} / ${MARKUP}`);
     await visitor.sees('pre', `${MARKUP}\\xe2\\x80\\xae`);
