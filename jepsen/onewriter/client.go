@@ -307,6 +307,8 @@ type feedFollower struct {
 	// inGroup and inGroupOfAll are the views that the bucket's two consumer groups have built from
 	// events. They are nil until a group starts.
 	inGroup, inGroupOfAll map[string]model.View
+	// last has each strict key's event with the highest version, from all readers.
+	last map[string]feedEvent
 }
 
 func clientFollow(ctx context.Context, q *request) error {
@@ -323,7 +325,7 @@ func clientFollow(ctx context.Context, q *request) error {
 			return err
 		}
 		for _, e := range batch.Events {
-			if err := q.showEvent(ctx, e.Key, func() { q.showObject(e.Key, e.Object) }); err != nil {
+			if err := q.showEvent(ctx, eventOf(e), func() { q.showObject(e.Key, e.Object) }); err != nil {
 				return err
 			}
 		}

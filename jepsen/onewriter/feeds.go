@@ -17,6 +17,55 @@ import (
 	"github.com/ringd/ringd/client"
 )
 
+// feedEvent is what orders the events of a key.
+type feedEvent struct {
+	key      string
+	version  uint64
+	hasValue bool
+}
+
+func eventOf(e client.Event) feedEvent { return feedEvent{e.Key, e.Version, len(e.Siblings) > 0} }
+
+func eventOfChange(c *ringdv1.KeyChange) feedEvent {
+	return feedEvent{string(c.Key), c.Version, len(c.Siblings) > 0}
+}
+
+func (it jsonItem) asEvent() feedEvent {
+	version, _ := it.Version.Int64() // 0 if it is missing
+	return feedEvent{it.Key, uint64(version), len(it.Siblings) > 0}
+}
+
+// showEvent records a feed event, replacing the key's earlier events. The callback values must call
+// showValue. The event of a data type only names the key, so the reader fetches it.
+func (q *request) showEvent(ctx context.Context, e feedEvent, values func()) error {
+	delete(q.views, e.key)
+	if q.typ.kind.isData() {
+		return q.fetch(ctx, e.key)
+	}
+	values()
+	if q.typ.kind.isStrict() {
+		return q.follower.checkVersion(e)
+	}
+	return nil
+}
+
+// checkVersion returns an error if a reader that compares versions would mistake e for an old event of
+// its strict key. That does no harm for a deletion that follows a deletion.
+func (f *feedFollower) checkVersion(e feedEvent) error {
+	last := f.last[e.key]
+	switch {
+	case e.version == 0: // unknown, because the member runs release 0.8
+	case e.version > last.version:
+		if f.last == nil {
+			f.last = make(map[string]feedEvent)
+		}
+		f.last[e.key] = e
+	case e != last && (e.hasValue || last.hasValue):
+		return fmt.Errorf("%w: the event %+v follows %+v", errInvalid, e, last)
+	}
+	return nil
+}
+
 // feedError keeps a refusal of a feed from counting as an answer.
 func feedError(err error) error {
 	if errors.Is(err, errUnmet) || errors.Is(err, errNotFound) {
@@ -70,7 +119,7 @@ func (q *request) showChange(ctx context.Context, event jsonItem) error {
 	if event.Bucket != q.name {
 		return nil
 	}
-	return q.showEvent(ctx, event.Key, func() { q.showItem(event.Key, event) })
+	return q.showEvent(ctx, event.asEvent(), func() { q.showItem(event.Key, event) })
 }
 
 // inGroup returns a sender that reads in a group of the request's bucket, or in one of all buckets
@@ -152,7 +201,7 @@ func grpcPoll(ctx context.Context, q *request, bucket, group string) error {
 			return err
 		}
 		for _, c := range batch.Changes {
-			err := q.showEvent(ctx, string(c.Key), func() { q.showSiblings(string(c.Key), c.Siblings) })
+			err := q.showEvent(ctx, eventOfChange(c), func() { q.showSiblings(string(c.Key), c.Siblings) })
 			if err != nil {
 				return err
 			}
@@ -174,7 +223,7 @@ func clientGroup(ctx context.Context, q *request, _, group string) error {
 			return err
 		}
 		for _, e := range batch.Events {
-			if err := q.showEvent(ctx, e.Key, func() { q.showObject(e.Key, e.Object) }); err != nil {
+			if err := q.showEvent(ctx, eventOf(e), func() { q.showObject(e.Key, e.Object) }); err != nil {
 				return err
 			}
 		}

@@ -461,17 +461,6 @@ func grpcScan(ctx context.Context, q *request) error {
 	return nil
 }
 
-// showEvent records a feed event, replacing the key's earlier events. The callback values must call
-// showValue. The event of a data type only names the key, so the reader fetches it.
-func (q *request) showEvent(ctx context.Context, key string, values func()) error {
-	delete(q.views, key)
-	if q.typ.kind.isData() {
-		return q.fetch(ctx, key)
-	}
-	values()
-	return nil
-}
-
 func grpcFeed(ctx context.Context, q *request) error {
 	stream, err := ringdv1.NewFeedsClient(q.at.conn).Changes(ctx, &ringdv1.ChangesRequest{
 		BucketType: q.typ.name,
@@ -479,7 +468,7 @@ func grpcFeed(ctx context.Context, q *request) error {
 	})
 	return receive(stream, err, func(batch *ringdv1.ChangesResponse) error {
 		for _, c := range batch.Changes {
-			err := q.showEvent(ctx, string(c.Key), func() { q.showSiblings(string(c.Key), c.Siblings) })
+			err := q.showEvent(ctx, eventOfChange(c), func() { q.showSiblings(string(c.Key), c.Siblings) })
 			if err != nil {
 				return err
 			}

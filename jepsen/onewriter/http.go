@@ -418,7 +418,7 @@ func httpFeed(ctx context.Context, q *request) error {
 			return err
 		}
 		if event.Key != "" {
-			if err := q.showEvent(ctx, event.Key, func() { q.showItem(event.Key, event) }); err != nil {
+			if err := q.showEvent(ctx, event.asEvent(), func() { q.showItem(event.Key, event) }); err != nil {
 				return err
 			}
 		}

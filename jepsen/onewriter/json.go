@@ -13,7 +13,7 @@ import (
 // jsonItem has the fields of all JSON that HTTP and ringctl answer.
 type jsonItem struct {
 	Key, Bucket, Cursor string
-	Term                json.Number
+	Term, Version       json.Number
 	Context             []byte
 	Value               *valueText
 	JSON                json.RawMessage

@@ -296,6 +296,6 @@ func ringctlFeed(ctx context.Context, q *request) error {
 		if it.Key == "" {
 			return nil
 		}
-		return q.showEvent(ctx, it.Key, func() { q.showItem(it.Key, it) })
+		return q.showEvent(ctx, it.asEvent(), func() { q.showItem(it.Key, it) })
 	}, "changes", q.name, "-o", "json")
 }
