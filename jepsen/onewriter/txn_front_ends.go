@@ -143,7 +143,7 @@ func clientTransact(ctx context.Context, q *request) (v txnResult, _ error) {
 
 func httpTransact(ctx context.Context, q *request) (txnResult, error) {
 	type object = map[string]any
-	var conditions, operations []object
+	conditions, operations := []object{}, []object{} // members refuse null conditions
 	for _, r := range q.transaction.conditions {
 		switch {
 		case r.version != nil:
