@@ -34,7 +34,7 @@ func (c *fieldChecker) value(l *typeLayout) error {
 		return nil
 	case first == '[':
 		return c.array(l.element)
-	case l.isStruct:
+	case l.kind == reflect.Struct:
 		return c.structFields(l)
 	}
 	return c.mapKeys(l.element)

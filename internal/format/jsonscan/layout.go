@@ -2,6 +2,7 @@ package jsonscan
 
 import (
 	"cmp"
+	"encoding"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -12,7 +13,11 @@ import (
 // typeLayout describes how encoding/json maps JSON fields and elements onto a Go type. It is nil
 // for a type that implements json.Unmarshaler.
 type typeLayout struct {
-	isStruct bool
+	kind reflect.Kind
+	// encodesItself is true if the type has a method that encodes it.
+	encodesItself bool
+	// omitted has the Go names of a struct's fields with the tag `json:"-"`.
+	omitted []string
 	// fields lists the fields of a struct. Fields of embedded structs come last, because outer fields
 	// hide them.
 	fields []field
@@ -23,6 +28,8 @@ type typeLayout struct {
 type field struct {
 	name   string
 	layout *typeLayout
+	// isStruct is true for a struct, and false for a pointer to one.
+	isStruct bool
 }
 
 // fieldNamed finds a field by name. Like encoding/json, it prefers an exact match to a
@@ -61,7 +68,11 @@ func newLayout(t reflect.Type, begun map[reflect.Type]*typeLayout) *typeLayout {
 	if l, ok := begun[t]; ok {
 		return l
 	}
-	l := new(typeLayout)
+	l := &typeLayout{kind: t.Kind()}
+	switch reflect.New(t).Interface().(type) {
+	case json.Marshaler, encoding.TextMarshaler:
+		l.encodesItself = true
+	}
 	begun[t] = l
 	switch t.Kind() {
 	case reflect.Interface:
@@ -69,13 +80,12 @@ func newLayout(t reflect.Type, begun map[reflect.Type]*typeLayout) *typeLayout {
 	case reflect.Slice, reflect.Array, reflect.Map:
 		l.element = newLayout(t.Elem(), begun)
 	case reflect.Struct:
-		l.isStruct = true
-		l.fields = fieldsOf(t, begun)
+		l.fields, l.omitted = fieldsOf(t, begun)
 	}
 	return l
 }
 
-func fieldsOf(t reflect.Type, begun map[reflect.Type]*typeLayout) (fields []field) {
+func fieldsOf(t reflect.Type, begun map[reflect.Type]*typeLayout) (fields []field, omitted []string) {
 	structs := []reflect.Type{t} // a work list; embedded structs are appended to it
 	for i := 0; i < len(structs); i++ {
 		for f := range structs[i].Fields() {
@@ -84,15 +94,17 @@ func fieldsOf(t reflect.Type, begun map[reflect.Type]*typeLayout) (fields []fiel
 			inner := withoutPointers(f.Type)
 			isEmbedded := f.Anonymous && inner.Kind() == reflect.Struct
 			switch {
-			case tag == "-", !f.IsExported() && !isEmbedded:
+			case tag == "-":
+				omitted = append(omitted, f.Name)
+			case !f.IsExported() && !isEmbedded:
 			case name != "" || !isEmbedded:
-				fields = append(fields, field{cmp.Or(name, f.Name), newLayout(inner, begun)})
+				fields = append(fields, field{cmp.Or(name, f.Name), newLayout(inner, begun), f.Type.Kind() == reflect.Struct})
 			case !slices.Contains(structs, inner):
 				structs = append(structs, inner)
 			}
 		}
 	}
-	return fields
+	return fields, omitted
 }
 
 func withoutPointers(t reflect.Type) reflect.Type {

@@ -1,6 +1,6 @@
-// Package jsonscan splits valid JSON into its values, and finds duplicate fields. Its functions may
-// panic on input that encoding/json has not accepted. They are faster than encoding/json because
-// they don't revalidate each value at every level of nesting.
+// Package jsonscan splits valid JSON into its values, finds duplicate fields, and keeps unknown ones.
+// Its functions may panic on input that encoding/json has not accepted. They are faster than
+// encoding/json because they don't revalidate each value at every level of nesting.
 package jsonscan
 
 import "bytes"
