@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/format/knownerror"
 )
 
 // Service is a service that members of the cluster run. Its calls take and return JSON. Package
@@ -44,21 +46,74 @@ func (e *CallError) Is(target error) bool {
 // Call calls a method of the entity (the stateful instance of the service) with the given key, and
 // returns the result. The error is a [*CallError] or an [*Error].
 //
-// The options are [Deliver] and [WithRequestID]. A call is [AtLeastOnce] by default: it is sent
-// again if its member fails, but not because it is slow. An [AtMostOnce] call also waits for its
-// result, but is never retried if it may already have run.
+// A call takes effect once. The client sends it again if its member fails, but not because it is slow.
+// After [ErrUnknown], repeat it with [WithRequestID] and Error.RequestID to learn the outcome. A call
+// that changes nothing costs no write, unless it is repeated.
+//
+// Some calls can't be recognised when they are sent again: those of a service whose states merge, and
+// those from a client whose clock is minutes off. The client sends them only once. With
+// [WithRequestID], or [Deliver] and [ExactlyOnce], they fail instead.
+//
+// An [AtLeastOnce] call may take effect twice. An [AtMostOnce] call also waits for its result, but is
+// never retried if it may already have run.
 func (s *Service) Call(ctx context.Context, key, method string, body []byte, opts ...WriteOption) ([]byte, error) {
-	op := s.call(key, method, body, opts)
-	op.request.Target = &ringdv1.CallRequest_Key{Key: []byte(key)}
-	return s.do(ctx, op)
+	settings := callSettings(opts)
+	mayGoOnce := settings.delivery == 0 && settings.hasNewID()
+	settings.delivery = cmp.Or(settings.delivery, ExactlyOnce)
+	newCall := func() *callOp {
+		op := s.call(key, method, body, settings)
+		op.request.Target = &ringdv1.CallRequest_Key{Key: []byte(key)}
+		return op
+	}
+	op := newCall()
+	if !mayGoOnce {
+		return s.do(ctx, op)
+	}
+	service := serviceKey{s.name, op.key.bucketType}
+	if _, merges := s.c.mergingServices.Load(service); !merges {
+		result, err := s.do(ctx, op)
+		refusal, ok := errors.AsType[*Error](err)
+		if !ok || !op.isRefusedAsExactlyOnce(refusal) {
+			return result, err
+		}
+		if refusal.Field == "delivery" {
+			s.c.mergingServices.Store(service, true)
+		}
+	}
+	settings.delivery = AtLeastOnce // unlike AtMostOnce, it lets the member repeat a run that has stored nothing
+	return s.sendOnce(ctx, newCall())
+}
+
+// serviceKey names a service, and the bucket type of its states. The type decides the service's kind.
+type serviceKey struct{ name, bucketType string }
+
+// isRefusedAsExactlyOnce reports whether err says that the call has had no effect, and can't be exactly once.
+func (op *callOp) isRefusedAsExactlyOnce(err *Error) bool {
+	if err.Code == CodeInvalid {
+		return err.Field == "delivery" || err.Field == "request_id"
+	}
+	isStored := op.key.bucketType != "" // a state in memory keeps the changes of the refused run
+	return isStored && err.Code == CodeInternal && !op.repeated && knownerror.LargeResult.Matches(err.Field, err.Message)
+}
+
+// sendOnce sends a call whose retry the entity could not recognise.
+func (s *Service) sendOnce(ctx context.Context, op *callOp) ([]byte, error) {
+	op.resend = resendNever
+	result, err := s.do(ctx, op)
+	if unknown, ok := errors.AsType[*Error](err); ok && unknown.MaybeApplied {
+		unknown.Message += "; the call is not sent again, because the entity could not recognise it"
+		// Entities refuse an id with this time, so a program's retry can't take effect a second time.
+		unknown.RequestID = RequestID(causal.NewRequestID(time.UnixMilli(1), [10]byte(op.id[6:])))
+	}
+	return result, err
 }
 
 // CallPartition is like Call, but calls a method that applies to a whole partition instead of one
-// entity.
+// entity. It is [AtLeastOnce] by default.
 func (s *Service) CallPartition(
 	ctx context.Context, partition int, method string, body []byte, opts ...WriteOption,
 ) ([]byte, error) {
-	op := s.call("", method, body, opts)
+	op := s.call("", method, body, callSettings(opts))
 	op.key.partition = new(partition)
 	op.request.Target = &ringdv1.CallRequest_Partition{Partition: uint32(partition)}
 	return s.do(ctx, op)
@@ -88,11 +143,18 @@ type callOp struct {
 	takesSeries bool
 }
 
-func (s *Service) call(key, method string, body []byte, opts []WriteOption) *callOp {
-	var settings writeSettings
+func callSettings(opts []WriteOption) *writeSettings {
+	settings := new(writeSettings)
 	for _, o := range opts {
-		o(&settings)
+		o(settings)
 	}
+	return settings
+}
+
+// hasNewID reports whether no earlier request has had the id of this one.
+func (s *writeSettings) hasNewID() bool { return s.id == RequestID{} || s.isNewID }
+
+func (s *Service) call(key, method string, body []byte, settings *writeSettings) *callOp {
 	op := &callOp{opHeader: opHeader{
 		name:       "call",
 		write:      true,
@@ -108,7 +170,7 @@ func (s *Service) call(key, method string, body []byte, opts []WriteOption) *cal
 	case AtMostOnce:
 		op.resend = resendNever
 	case ExactlyOnce:
-		op.resend = resendUnchanged
+		op.repeated = !settings.hasNewID()
 		op.takesSeries = settings.id == RequestID{}
 	}
 	if settings.w != nil || settings.pw != nil || settings.dw != nil || settings.ifMatch || settings.context != nil {
@@ -135,6 +197,7 @@ func (op *callOp) message(timeout time.Duration) *ringdv1.PipelineRequest {
 		Delivery:  r.Delivery,
 		RequestId: op.id[:],
 		Resent:    op.repeated,
+		First:     !op.repeated && r.Delivery == ringdv1.Delivery_DELIVERY_EXACTLY_ONCE,
 		Timeout:   durationpb.New(timeout),
 	}}}
 }

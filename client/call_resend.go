@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// This file decides when an at-least-once call is sent again. DESIGN.md has the reasons.
+// This file decides when a call is sent again. DESIGN.md has the reasons.
 
 // callHeardWithin is how recent a member's answer must be for the first attempt of a call to go
 // there without a probe. It is longer than heardWithin, because the attempt can be resent.
@@ -14,7 +14,7 @@ const callHeardWithin = 100 * time.Millisecond
 // needsProbe reports whether the member e must show that it is alive before it gets the next attempt.
 func (d *requestDriver) needsProbe(e *endpoint, now time.Duration) bool {
 	if d.head.resend == resendCall {
-		return d.head.repeated || !e.heardSince(now-callHeardWithin)
+		return d.mayBeApplied() || !e.heardSince(now-callHeardWithin)
 	}
 	return d.isLastAttempt()
 }
@@ -41,7 +41,7 @@ func (d *requestDriver) watchCall(ctx context.Context, now time.Duration) {
 }
 
 // awaitResentCall is called when the attempt a was answered. It reports whether that answer must be
-// ignored, because the call was resent since. The entity does not remember a first attempt, so the
+// ignored, because the call was resent since. The entity may not remember a first attempt, so the
 // resent one could still run after the caller's next call.
 func (d *requestDriver) awaitResentCall(a *requestAttempt) bool {
 	if d.head.resend != resendCall || !d.head.repeated || a.repeated {

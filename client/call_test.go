@@ -87,6 +87,9 @@ func TestWhenACallIsResent(t *testing.T) {
 				var resent []bool
 				for _, a := range attempts() {
 					resent = append(resent, a.Resent)
+					if a.Delivery != ringdv1.Delivery_DELIVERY_EXACTLY_ONCE || a.First == a.Resent {
+						t.Errorf("an attempt is %v", a)
+					}
 				}
 				if string(result) != want.result || fmt.Sprint(resent) != want.resent {
 					t.Errorf("the call gets %q, %v, and its attempts have resent=%v", result, err, resent)

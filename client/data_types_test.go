@@ -169,3 +169,28 @@ func TestClearInPieces(t *testing.T) {
 		is(t, b.Set("k").Clear(t.Context(), client.Deliver(client.AtMostOnce)), nil)
 	})
 }
+
+// The retry sends no read, which would find what was added since the first try.
+func TestARetriedUpdateKeepsItsFirstContexts(t *testing.T) {
+	scripted(t, func(t *testing.T, s *script, b *client.Bucket) {
+		const once = `options{delivery:DELIVERY_EXACTLY_ONCE} `
+		const unknown = `error{code:4 maybe_applied:true lasting:true}`
+		for sent, change := range map[string]client.Change{
+			`remove:"a"`:   client.Remove("a"),
+			`enable:false`: client.Enable(false),
+			`fields{name:"f" kind:DATA_KIND_SET} remove:"a"`: client.In("f", client.Remove("a")),
+		} {
+			update := `update{` + once + `changes{` + sent + ` context:"first"}}`
+			s.expect(update, unknown, update, `update{}`, "*", `fetch{context:"first"}`)
+			err := b.Update(t.Context(), "k", []client.Change{change}, client.Deliver(client.ExactlyOnce))
+			is(t, err, client.ErrUnknown)
+			id := client.WithRequestID(err.(*client.Error).RequestID)
+			is(t, b.Update(t.Context(), "k", []client.Change{change}, client.Deliver(client.ExactlyOnce), id), nil)
+		}
+		s.expect("*", `fetch{}`) // the set never had the element
+		id := client.WithRequestID(client.NewRequestID())
+		for range 2 {
+			is(t, b.Set("k").Remove(t.Context(), []string{"a"}, id), nil)
+		}
+	})
+}

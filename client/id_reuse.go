@@ -52,7 +52,7 @@ func effectsOf(op operation) map[string][]byte {
 	effects := make(map[string][]byte)
 	switch op := op.(type) {
 	case *callOp:
-		if op.resend == resendUnchanged && h.key.partition == nil {
+		if op.request.Delivery == ringdv1.Delivery_DELIVERY_EXACTLY_ONCE && h.key.partition == nil {
 			entity := fmt.Sprintf("entity %q %q", h.key.bucket, h.key.key)
 			effects[entity] = fmt.Appendf(nil, "%q %s", op.request.Method, op.request.Body)
 		}

@@ -110,6 +110,7 @@ type (
 		ifMatch   bool
 		ifExists  bool // set together with ifMatch
 		id        RequestID
+		isNewID   bool // id comes from WithNewRequestID
 		delivery  Delivery
 	}
 )
@@ -279,9 +280,9 @@ type Delivery int32
 
 // The delivery modes.
 const (
-	// AtLeastOnce is the default. The write is tried until it is acknowledged, as far as that is
-	// safe: see "Attempts" in the package's documentation. If a program repeats it after
-	// [ErrUnknown], it may have its effect a second time.
+	// AtLeastOnce is the default, except for [Service.Call]. The write is tried until it is acknowledged,
+	// as far as that is safe: see "Attempts" in the package's documentation. If a program repeats it
+	// after [ErrUnknown], it may have its effect a second time.
 	AtLeastOnce = Delivery(ringdv1.Delivery_DELIVERY_AT_LEAST_ONCE)
 	// AtMostOnce writes are sent once, and answered before they are carried out. The client does not learn
 	// their outcome.
@@ -291,9 +292,8 @@ const (
 	// id is older than the cluster setting once_window. Such a write needs a majority of the key's
 	// owners.
 	//
-	// Removing a set element or changing a flag begins with a read of the state to replace. If a
-	// program retries such an update with the same id, that read is repeated, so the retry may undo
-	// additions made since the first try.
+	// Removing a set element or changing a flag begins with a read of the state to replace. The
+	// [Client] keeps that read for a retry, so retry such an update with the same Client.
 	ExactlyOnce = Delivery(ringdv1.Delivery_DELIVERY_EXACTLY_ONCE)
 )
 
@@ -303,7 +303,15 @@ func Deliver(d Delivery) WriteOption { return func(s *writeSettings) { s.deliver
 // WithRequestID sets the id of a write, to repeat a write whose outcome is unknown. Without it,
 // each write gets a new id. Never use one id for two different writes: the second may count as a
 // retry, and have no effect. [RequestID.Derive] makes further ids.
-func WithRequestID(id RequestID) WriteOption { return func(s *writeSettings) { s.id = id } }
+func WithRequestID(id RequestID) WriteOption {
+	return func(s *writeSettings) { s.id, s.isNewID = id, false }
+}
+
+// WithNewRequestID is like [WithRequestID], for an id that no request has had yet. A call of a service
+// that changes nothing then needs no write. Retry with WithRequestID.
+func WithNewRequestID(id RequestID) WriteOption {
+	return func(s *writeSettings) { s.id, s.isNewID = id, true }
+}
 
 // After makes a listing begin after cursor.
 func After(cursor Cursor) ListOption { return listOption(func(l *listOp) { l.cursor = cursor }) }

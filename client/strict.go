@@ -18,10 +18,9 @@ const (
 	// resendAlways is for requests that can't change a strict key: reads, and changes of data types.
 	resendAlways strictRetryRule = iota
 	// resendUnchanged allows retries, and does not mark them as such (WriteOptions.Repeated). It is
-	// for exactly-once calls, and for expiry changes that are conditional on the key's version. At
-	// most one attempt is applied.
+	// for expiry changes that are conditional on the key's version. At most one attempt is applied.
 	resendUnchanged
-	// resendCall is for at-least-once calls. They are never hedged, and their retries are marked
+	// resendCall is for calls of services. They are never hedged, and their retries are marked
 	// (CallRequest.Resent): see call_resend.go.
 	resendCall
 	// resendNever forbids a retry once an attempt may have been applied. It is for at-most-once

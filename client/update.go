@@ -40,12 +40,50 @@ func (b *Bucket) Update(ctx context.Context, key string, changes []Change, opts 
 	if slices.ContainsFunc(u.changes, (*ringdv1.Change).GetClear) && !u.atMostOnce {
 		return b.clear(ctx, u)
 	}
-	if err := b.pin(ctx, key, u); err != nil {
-		return err
+	if !slices.ContainsFunc(u.changes, u.needsContext) {
+		return b.sendUpdate(ctx, u)
 	}
-	if len(u.changes) == 0 && len(changes) > 0 {
-		return nil // there was nothing to remove
+	return b.pinAndSend(ctx, u)
+}
+
+// needsContext reports whether Bucket.pin reads a context for the change c of u.
+func (u *updateOp) needsContext(c *ringdv1.Change) bool {
+	switch c.GetChange().(type) {
+	case *ringdv1.Change_Remove:
+		return true
+	case *ringdv1.Change_Enable:
+		return u.settings.delivery == ExactlyOnce
 	}
+	return false
+}
+
+// pinAndSend sends an update whose changes need contexts. A program's retry gets those of the first try.
+func (b *Bucket) pinAndSend(ctx context.Context, u *updateOp) (err error) {
+	given := slices.Clone(u.changes)
+	hasOwnID := u.settings.id != RequestID{}
+	isRetry := false
+	if hasOwnID {
+		var first []*ringdv1.Change
+		if first, isRetry = b.c.firstReads.find(hashUpdate(u, given)); isRetry {
+			u.changes = first
+		}
+	}
+	if !isRetry {
+		if err := b.pin(ctx, u.key.key, u); err != nil {
+			return err
+		}
+	}
+	if len(u.changes) > 0 { // otherwise there was nothing to remove
+		err = b.sendUpdate(ctx, u)
+	}
+	// A removal that was dropped leaves no id by which members could recognise its retry.
+	if errors.Is(err, ErrUnknown) || err == nil && hasOwnID && len(u.changes) < len(given) {
+		b.c.firstReads.keep(hashUpdate(u, given), u.changes)
+	}
+	return err
+}
+
+func (b *Bucket) sendUpdate(ctx context.Context, u *updateOp) error {
 	u.protoKey = protoKey(u.key)
 	for _, c := range u.changes {
 		u.size += proto.Size(c)
@@ -83,16 +121,12 @@ func (b *Bucket) pin(ctx context.Context, key string, u *updateOp) error {
 	errs := make([]error, len(u.changes))
 	var reads sync.WaitGroup
 	for i, c := range u.changes {
-		f := &fetchOp{fields: c.GetFields()}
-		switch change := c.GetChange().(type) {
-		case *ringdv1.Change_Remove:
-			f.element = append([]byte{}, change.Remove...)
-		case *ringdv1.Change_Enable:
-			if u.settings.delivery != ExactlyOnce {
-				continue
-			}
-		default:
+		if !u.needsContext(c) {
 			continue
+		}
+		f := &fetchOp{fields: c.GetFields()}
+		if change, ok := c.GetChange().(*ringdv1.Change_Remove); ok {
+			f.element = append([]byte{}, change.Remove...)
 		}
 		f.sloppy = u.settings.sloppyForRead()
 		f.settings.r = u.settings.readCount()

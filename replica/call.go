@@ -16,12 +16,22 @@ type Call struct {
 	Request causal.RequestID
 	// Once and AtMostOnce select exactly-once or at-most-once execution. The default is at-least-once.
 	Once, AtMostOnce bool
-	// Resent is true if the call is at least once, and an earlier attempt may have run or may still run.
+	// Resent is true if an earlier attempt may have run or may still run.
 	Resent bool
+	// IsFirst is true if the call is exactly once, and no other attempt has run or may still run. If
+	// the caller sends another attempt, it ignores the answer to this one.
+	IsFirst bool
 	// Nested is true if the handler of another call waits for this one.
 	Nested bool
 	// User is the name of the caller's account. It is empty if the caller has not logged in.
 	User string
+}
+
+// IsResendable reports whether c is a client's call that the client resends only if its member fails or
+// gives it up, and not because it is slow.
+func (c Call) IsResendable() bool {
+	isFromClient := c.Target == TargetEntity || c.Target == TargetPartition
+	return isFromClient && !c.AtMostOnce && (!c.Once || c.IsFirst || c.Resent)
 }
 
 // CallTarget is the kind of recipient that a Call addresses.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/service"
 )
@@ -90,7 +91,7 @@ func TestAFailedCallChangesNothing(t *testing.T) {
 		"Goexit":            {script{End: "exit"}, client.ErrInternal, "has panicked"},
 		"error that panics": {script{End: "nil error"}, client.ErrInternal, "has panicked"},
 		"large state":       {script{Ballast: 1 << 20}, client.ErrInvalid, "value_bytes_max"},
-		"large result":      {script{Padding: 65 << 10}, client.ErrInternal, "for an exactly-once call"},
+		"large result":      {script{Padding: 16 << 20}, client.ErrInternal, "above the limit"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.script.Add, c.script.Timers = 7, map[string]time.Duration{"broken": time.Hour}
@@ -190,8 +191,21 @@ func TestACallThatWasPushedOutOfTheMemoryIsRefused(t *testing.T) {
 func TestACallAtLeastOnceRunsAgainWithTheSameID(t *testing.T) {
 	key, id := newKey(), idFrom(time.Now())
 	for i := range 2 {
-		if r, err := accounts.do.Call(patient(t), remote, key, script{Add: 1}, id); err != nil || r.N <= i {
+		if r, err := accounts.do.Call(patient(t), remote, key, script{Add: 1}, atLeastOnce, id); err != nil || r.N <= i {
 			t.Errorf("call %d gets %d, %v", i, r.N, err)
+		}
+	}
+}
+
+func TestADefaultCallWorksWithALargeResultAndAWrongClock(t *testing.T) {
+	for _, s := range []scripted{forgetful, caches} {
+		key := newKey()
+		wantN(t, s.call(t, remote, key, script{Add: 1, Padding: 65 << 10}), 1)
+		for i, skew := range []time.Duration{time.Hour, -time.Hour} {
+			id := client.RequestID(causal.NewRequestID(time.Now().Add(skew), [10]byte{}))
+			if r, err := s.do.Call(patient(t), remote, key, script{Add: 1}, client.WithNewRequestID(id)); err != nil || r.N != 2+i {
+				t.Errorf("%s, with a clock that is off by %v: the call gets %d, %v", s.Name(), skew, r.N, err)
+			}
 		}
 	}
 }

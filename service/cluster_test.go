@@ -37,8 +37,9 @@ const (
 )
 
 var (
-	members = []string{"m1", "m2", "m3", "m4", gateway}
-	once    = client.Deliver(client.ExactlyOnce)
+	members     = []string{"m1", "m2", "m3", "m4", gateway}
+	once        = client.Deliver(client.ExactlyOnce)
+	atLeastOnce = client.Deliver(client.AtLeastOnce)
 )
 
 func TestMain(m *testing.M) { leaktest.Main(withCluster{m}) }

@@ -61,8 +61,8 @@ func (p *Partition[S]) ID() int { return int(p.p.ID) }
 // User returns the name of the account that has made the call: see [Entity.User].
 func (p *Partition[S]) User() string { return p.p.Caller.User }
 
-// RequestID returns the id of the call of this partition: see [Entity.RequestID].
-func (p *Partition[S]) RequestID() client.RequestID { return p.p.Caller.Request }
+// RequestID returns the id of the handler for this partition: see [Entity.RequestID].
+func (p *Partition[S]) RequestID() client.RequestID { return p.p.Caller.RequestID() }
 
 // Client returns the client of the member that runs the handler.
 func (p *Partition[S]) Client() *client.Client { return p.p.Client() }

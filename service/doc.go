@@ -15,7 +15,7 @@
 //	)
 //
 //	member, err := ringd.Start(ctx, config, pages)
-//	total, err := visit.Call(ctx, member.Client(), "home", 1, client.Deliver(client.ExactlyOnce))
+//	total, err := visit.Call(ctx, member.Client(), "home", 1)
 //
 // [Strict], [Merging] and [InMemory] differ in what happens if a network partition leaves two
 // copies of an entity. States, arguments and results are encoded with encoding/json. The manual is

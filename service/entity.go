@@ -25,14 +25,17 @@ func (e *Entity[S]) Key() string { return e.handle.Key }
 // grant nothing because of an empty name.
 func (e *Entity[S]) User() string { return e.handle.Caller.User }
 
-// RequestID returns the id of the call, which is the caller's if it has used
-// [client.WithRequestID]. It stays the same when the handler is repeated or the call is resent, so
-// use it to make side effects idempotent. It is zero in the handler of a timer or a message.
+// RequestID returns an id for this call, timer or message at this entity. It stays the same when the
+// handler runs again, so use it to make side effects idempotent. No other handler has it, even if its
+// call has the same id.
+//
+// For a timer or a message, the first use stores the id, which costs a write. If that write fails, the
+// handler ends there as by [runtime.Goexit], and runs again later.
 //
 // An id stands for one request, so give each call or write of the handler its own, with
 // [client.RequestID.Derive]. If one run of the handler uses an id for two different requests to the
 // same key or entity, the second fails with [client.ErrInvalid].
-func (e *Entity[S]) RequestID() client.RequestID { return e.handle.Caller.Request }
+func (e *Entity[S]) RequestID() client.RequestID { return e.handle.RequestID() }
 
 // Client returns the client of the member that runs the entity. Use it to call other entities, or
 // to read and write keys. These requests are not rolled back if the handler fails or is

@@ -57,11 +57,11 @@ func Example() {
 	c, stop := startMember(ctx, wallets)
 	defer stop()
 
-	exactlyOnce, payment := client.Deliver(client.ExactlyOnce), client.WithRequestID(client.NewRequestID())
-	fmt.Println(book.Call(ctx, c, "ada", 500, exactlyOnce, payment))
-	fmt.Println(book.Call(ctx, c, "ada", 500, exactlyOnce, payment))
-	fmt.Println(book.Call(ctx, c, "bob", 70, exactlyOnce))
-	_, err := book.Call(ctx, c, "bob", -100, exactlyOnce)
+	payment := client.WithRequestID(client.NewRequestID())
+	fmt.Println(book.Call(ctx, c, "ada", 500, payment))
+	fmt.Println(book.Call(ctx, c, "ada", 500, payment))
+	fmt.Println(book.Call(ctx, c, "bob", 70))
+	_, err := book.Call(ctx, c, "bob", -100)
 	fmt.Println(errors.Is(err, errTooLittle))
 	fmt.Println(total.Call(ctx, c, struct{}{}))
 	// Output:

@@ -14,8 +14,8 @@ type Map struct{ state entity.MapState }
 // Counter returns the value of a counter.
 func (m *Map) Counter(name string) int64 { return m.state.Counter(name) }
 
-// Increment adds n to a counter. The increments of two copies of the entity add up. If a call is
-// sent again, or the member has to repeat its write, the increment may count twice.
+// Increment adds n to a counter. The increments of two copies of the entity add up. If you
+// repeat a call after [client.ErrUnknown], the increment may count twice.
 func (m *Map) Increment(name string, n int64) { m.state.Increment(name, n) }
 
 // Set returns the elements of a set, in byte order. It reads all of them, so prefer [Map.Contains]

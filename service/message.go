@@ -61,15 +61,16 @@ func (e *Entity[S]) sender() *entity.Handle { return e.handle }
 // the changes of the running handler, or not at all. It then takes effect exactly once, after the
 // sender's earlier messages to that entity. The sender's service needs Options.SendsMessages.
 //
-// After an error, such as [ErrOutboxFull], this message is not sent. Return the error from the
-// handler to discard its other changes too.
+// After an error, such as [ErrOutboxFull], the handler fails even if it returns nil. So its changes are
+// never stored without the message.
 func (m Message[A]) Send(from Sender, key string, arg A) error {
 	body, err := json.Marshal(arg)
 	if err == nil {
 		err = json.Unmarshal(body, new(A)) // otherwise the receiver would refuse the message forever
 	}
 	if err != nil {
-		return fmt.Errorf("the argument of message %q can't be encoded and decoded: %w", m.name, err)
+		return from.sender().FailSend(
+			fmt.Errorf("the argument of message %q can't be encoded and decoded: %w", m.name, err))
 	}
 	return from.sender().Send(m.service, key, m.name, body)
 }

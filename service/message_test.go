@@ -26,11 +26,19 @@ func TestTimerSendsAndErrorsOfSendReachTheCaller(t *testing.T) {
 		switch what {
 		case "too much":
 			return 0, text.Send(e, "r", strings.Repeat("x", 1<<20))
+		case "ignore too much":
+			e.State++
+			_ = text.Send(e, "r", strings.Repeat("x", 1<<20))
+			return 0, nil
+		case "ignore an error":
+			e.State++
+			_ = service.NewMessage[error]("readers", "text").Send(e, "r", io.EOF)
+			return 0, nil
 		case "an error":
 			return 0, service.NewMessage[error]("readers", "text").Send(e, "r", io.EOF)
 		}
 		e.SetTimer(what, e.Now())
-		return 0, nil
+		return e.State, nil
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
@@ -41,14 +49,16 @@ func TestTimerSendsAndErrorsOfSendReachTheCaller(t *testing.T) {
 	defer cluster.Close()
 	c := cluster.Member("m1").Client()
 
-	if _, err := write.Call(ctx, c, "w", "too much"); !errors.Is(err, service.ErrOutboxFull) {
-		t.Errorf("a large message: %v", err)
+	for _, how := range []string{"", "ignore "} {
+		if _, err := write.Call(ctx, c, "w", how+"too much"); !errors.Is(err, service.ErrOutboxFull) {
+			t.Errorf("%sa large message: %v", how, err)
+		}
+		if _, err := write.Call(ctx, c, "w", how+"an error"); err == nil || !strings.Contains(err.Error(), "decoded") {
+			t.Errorf("%sa message that can't be decoded: %v", how, err)
+		}
 	}
-	if _, err := write.Call(ctx, c, "w", "an error"); err == nil || !strings.Contains(err.Error(), "decoded") {
-		t.Errorf("a message that can't be decoded: %v", err)
-	}
-	if _, err := write.Call(ctx, c, "w", "later"); err != nil {
-		t.Fatal(err)
+	if changes, err := write.Call(ctx, c, "w", "later"); err != nil || changes != 0 {
+		t.Fatalf("%d changes are stored without their messages, %v", changes, err)
 	}
 	select {
 	case m := <-arrived:

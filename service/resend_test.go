@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -37,24 +41,60 @@ func TestAFirstAttemptThatArrivesLateIsDropped(t *testing.T) {
 	wantN(t, forgetful.read(t, remote, key), 1)
 }
 
-// The test removes the key that would stop the first attempt. That stands for a member that is paused
-// just after it has looked for that key.
-func TestAMapDropsTheLateWriteOfAFirstAttempt(t *testing.T) {
-	const first = `"add tea, assign old, enable, increment 0"`
-	key, id := newKey(), client.NewRequestID()
-	sendAttempt(t, "notes", key, "edit", first, id, true)
-	want := editAt(t, gateway, editNote, key, "remove tea, assign new, disable")
-	recorded := remote.BucketType("service-calls").Bucket("notes")
-	for name, err := range recorded.Keys(patient(t)) {
-		check(err)
-		_, err = recorded.Delete(patient(t), name)
-		check(err)
+// The first run has stored its change when the second attempt arrives at another copy of the entity.
+func TestADefaultCallTakesEffectOnceIfItsAnswerIsLost(t *testing.T) {
+	member := &lossyMember{}
+	c := member.client(t)
+	key := keysAt(t, "m2", 1)[0]
+	member.afterLoss = func() { cut(t, "m2") }
+	if r, err := accounts.do.Call(patient(t), c, key, script{Add: 1}); err != nil || r.N != 2 {
+		t.Errorf("the call gets %d, %v", r.N, err)
 	}
-	sendAttempt(t, "notes", key, "edit", first, id, false)
-	v, err := remote.BucketType(notesType).Bucket("notes").Map(key).Value(patient(t))
-	if got := describe(v.Counters["f"], v.Sets["f"], string(v.Registers["f"]), v.Flags["f"]); got != want || err != nil {
-		t.Errorf("the store has %s, %v, want %s", got, err, want)
+}
+
+func TestACallOfAMergingEntityIsNotResent(t *testing.T) {
+	member := &lossyMember{afterLoss: func() {}}
+	c, key := member.client(t), newKey()
+	_, err := editNote.Call(patient(t), c, key, "increment 1")
+	wantError(t, err, client.ErrUnknown, "not sent again")
+	_, err = editNote.Call(patient(t), c, key, "increment 1", client.WithRequestID(err.(*client.Error).RequestID))
+	wantError(t, err, client.ErrInvalid, "its state merges")
+	if v, err := remote.BucketType(notesType).Bucket("notes").Map(key).Value(patient(t)); err != nil || v.Counters["f"] != 1 {
+		t.Errorf("the store has %+v, %v", v, err)
 	}
+}
+
+// lossyMember passes a client's requests on to m1, and loses the first answer of a handler.
+type lossyMember struct {
+	conn      *grpc.ClientConn
+	afterLoss func()
+	hasLost   atomic.Bool
+}
+
+func (m *lossyMember) client(t *testing.T) *client.Client {
+	var err error
+	m.conn, err = grpc.NewClient(cluster.Member("m1").Endpoints().GRPC, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	check(err)
+	c, err := client.DialLocal(patient(t), m)
+	check(err)
+	t.Cleanup(func() {
+		c.Close()
+		m.conn.Close()
+	})
+	return c
+}
+
+func (m *lossyMember) Invoke(ctx context.Context, method string, request, response any) error {
+	err := m.conn.Invoke(ctx, method, request, response)
+	if err != nil || method != ringdv1.Services_Call_FullMethodName || m.hasLost.Swap(true) {
+		return err
+	}
+	m.afterLoss()
+	return status.Error(codes.DeadlineExceeded, "the answer is lost")
+}
+
+func (m *lossyMember) Dial(ctx context.Context) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", m.conn.Target())
 }
 
 // The member still answers the client, so only the member itself can end the attempt.
@@ -91,8 +131,13 @@ var requestID = service.Handle(caches.Service, "id", func(_ context.Context, e *
 
 func TestAHandlerReadsTheRequestID(t *testing.T) {
 	key, id := newKey(), client.NewRequestID()
-	if got, err := requestID.Call(patient(t), clientOf("m1"), key, 0, client.WithRequestID(id)); got != id {
-		t.Errorf("the handler reads %v, %v, want %v", got, err, id)
+	read := func(key string) client.RequestID {
+		got, err := requestID.Call(patient(t), clientOf("m1"), key, 0, atLeastOnce, client.WithRequestID(id))
+		check(err)
+		return got
+	}
+	if own, again, other := read(key), read(key), read(newKey()); own != again || own == other || own == id {
+		t.Errorf("for the id %v, a handler reads %v and %v, and that of another entity %v", id, own, again, other)
 	}
 	// Ids that the client has chosen serve for further calls, in any order.
 	first, err := requestID.Call(patient(t), remote, key, 0, once)
@@ -180,7 +225,7 @@ func TestAHandlerCannotUseAnIDForTwoWrites(t *testing.T) {
 	for name := range twoSteps {
 		key, id := newKey(), client.WithRequestID(client.NewRequestID())
 		for run := range 2 {
-			if got, err := takeSteps.Call(patient(t), remote, key, name, id); !slices.Equal(got, want) {
+			if got, err := takeSteps.Call(patient(t), remote, key, name, atLeastOnce, id); !slices.Equal(got, want) {
 				t.Errorf("%s, run %d: got %v, %v, want %v", name, run, got, err, want)
 			}
 		}

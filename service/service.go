@@ -53,7 +53,8 @@ type Options struct {
 // of an entity, only one of them can store a change. The other one loads the new state and repeats
 // its call. So calls take effect in one order, and need a majority of the key's owners.
 //
-// The exported fields of S are stored. A handler may run more than once for one call; only the last run counts.
+// The exported fields of S are stored, and stored fields that S lacks are kept. A handler may run more
+// than once for one call; only the last run counts.
 func Strict[S any](name string, o Options) *Service[S] {
 	o.BucketType = cmp.Or(o.BucketType, entity.StrictType)
 	s := define[S](name, entity.Strict, o)
@@ -76,8 +77,8 @@ func hidesAllFields(t reflect.Type) bool {
 }
 
 // Merging returns a service whose states are maps of counters, sets, registers and flags. If there
-// are two copies of an entity, both keep running, and their changes merge. It has neither
-// exactly-once calls nor timers.
+// are two copies of an entity, both keep running, and their changes merge. It has no timers, and
+// can't recognise a retry, so a call whose outcome is unknown is not sent again.
 //
 // A change needs as many members as the bucket type's w, two by default. So a single isolated
 // member can't make changes.

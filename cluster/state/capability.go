@@ -185,6 +185,10 @@ const CapabilityShortContexts = capabilityWire11
 // undone without preparation.
 const CapabilityRedoRecords = capabilityWire11
 
+// CapabilityHandlerIDs means that a member gives each handler of a service its own request id. It was
+// added in release 0.9 (wire version 12).
+const CapabilityHandlerIDs = capabilityWire12
+
 // Capabilities of consumer groups, added in release 0.7 (wire version 11).
 const (
 	// CapabilityForgetGroups means that a member forgets the consumer groups of a deleted bucket type.

@@ -128,6 +128,10 @@ type Handle struct {
 	published publications
 	// undelivered is the entity's outbox before the running handler, and sent has that handler's messages.
 	undelivered, sent mailbox.Outbox
+	// unsent is the error of the first message that the running handler could not send.
+	unsent error
+	// storedID implements RequestID in the handler of a timer or a message. Otherwise it is nil.
+	storedID func() client.RequestID
 }
 
 // Client returns the client of the member that runs the entity.

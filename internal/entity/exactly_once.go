@@ -18,7 +18,7 @@ const (
 	// futureCallsMax limits the ids in the log whose time has not come yet. It is less than the share
 	// of an idClass, so a full log always has an older id to forget.
 	futureCallsMax = onceCallsMax / 4
-	// onceAnswerBytesMax bounds the answer to one exactly-once call.
+	// onceAnswerBytesMax bounds the answer that is remembered for one exactly-once call.
 	onceAnswerBytesMax = 64 << 10
 	// clockSkewMax is how far ahead of the cluster's time the timestamp in the request id of an
 	// exactly-once call may be.
@@ -79,7 +79,13 @@ func (c *dedupEntry) answer() (replica.CallAnswer, error) {
 	return replica.CallAnswer{Failed: c.outcome == entryFailed, Code: string(c.code), Body: slices.Clone(c.body)}, nil
 }
 
-var errAnswerDropped = errNotRemembered("the entity has executed the call, but no longer remembers its answer")
+var (
+	errAnswerDropped = errNotRemembered("the entity has executed the call, but no longer remembers its answer")
+	errTooOld        = errNotRemembered(
+		"the entity no longer remembers calls as old as this one, so it can't tell whether it has executed it; if the call is new, the caller's clock is behind")
+	// errFirstTooOld replaces errTooOld for a first attempt, which can't have run before.
+	errFirstTooOld = replica.Invalid("request_id", "is older than the calls that the entity remembers: correct the caller's clock")
+)
 
 func errNotRemembered(message string) error {
 	return &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true, Lasting: true, Message: message}
@@ -191,8 +197,7 @@ func (o dedupLog) find(request causal.RequestID, now int64, k retention) (none r
 		// The call is too old to tell whether it has run. Comparing with the cutoff is not enough,
 		// because that is lost when the record of a deleted entity expires. So any id older than
 		// the window is rejected too.
-		return none, false, errNotRemembered(
-			"the entity no longer remembers calls as old as this one, so it can't tell whether it has executed it; if the call is new, the caller's clock is behind")
+		return none, false, errTooOld
 	case inFuture >= futureCallsMax:
 		full := replica.Errorf(replica.KindOverloaded,
 			"the entity remembers %d calls whose ids have a time in the future, which is the limit: correct the caller's clock", inFuture)
@@ -211,6 +216,14 @@ func (o dedupLog) with(request causal.RequestID, a replica.CallAnswer) (dedupLog
 	}
 	o.Calls = slices.Concat(o.Calls, encodeCall(request, a))
 	return o, nil
+}
+
+// withoutAnswer returns a copy of the log that remembers the id of a further call, but not its answer.
+func (o dedupLog) withoutAnswer(request causal.RequestID) dedupLog {
+	o.Cutoffs = o.cutoffs() // before Forgotten changes, from which they may follow
+	o.Forgotten = max(o.Forgotten, request.Time().UnixMilli())
+	o.Spent = slices.Concat(o.Spent, request[:])
+	return o
 }
 
 // joined returns a log that remembers or refuses every call that o or later does.

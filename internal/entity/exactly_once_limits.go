@@ -144,8 +144,13 @@ func (t *logTrimmer) dropSuperseded() {
 			continue
 		}
 		name := idseries.Name(c.request)
-		if earlier := latest[name]; earlier != nil && c.request.Supersedes(earlier.request) {
-			t.drop(earlier)
+		switch other := latest[name]; {
+		case other == nil:
+		case c.request.Supersedes(other.request):
+			t.drop(other)
+		case other.request.Supersedes(c.request): // calls without an answer are listed first
+			t.drop(c)
+			continue
 		}
 		latest[name] = c
 	}

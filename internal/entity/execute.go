@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,7 +67,7 @@ func (r *serviceRunner) runCall(
 	if err != nil && replica.KindOf(err) == replica.KindInternal {
 		r.problems.add(reading.EntityFailing, t.Key, t.Method+" panics, or its state or result is unusable")
 	}
-	if err != nil && t.isTooSlow && t.isAtLeastOnce() {
+	if err != nil && t.isTooSlow && t.IsResendable() {
 		final := *replica.AsError(err)
 		final.Lasting = true // otherwise the client would start the slow handler again
 		err = &final
@@ -88,9 +89,6 @@ func (e *entity) execute(ctx context.Context, t *queuedCall) (answer replica.Cal
 		return e.executeInMemory(ctx, t)
 	case Merging:
 		answer, err = e.executeMerging(ctx, t)
-		if err == nil && t.Resent {
-			err = e.recordResent(ctx, t, answer)
-		}
 	case Strict:
 		answer, err = e.executeStrict(ctx, t)
 	}
@@ -122,9 +120,9 @@ func (e *entity) runMethod(ctx context.Context, t *queuedCall, timers map[string
 		return answer, nil
 	}
 	t.hasRun = true
-	e.Caller = t.caller()
+	e.Caller = e.runner.callerOf(t)
 	answer, err := e.runHandler(ctx, t.Method, timers, func(ctx context.Context) ([]byte, error) {
-		return e.runner.def.Methods[t.Method](idreuse.Watch(ctx, e.Caller.Request), e.typed, t.Body)
+		return e.runner.def.Methods[t.Method](idreuse.Watch(ctx, t.Request), e.typed, t.Body)
 	})
 	e.Caller = Caller{}
 	t.isTooSlow = errors.Is(ctx.Err(), context.DeadlineExceeded)
@@ -144,7 +142,11 @@ func (e *entity) runHandler(
 	e.runner.limiter.leave()
 	defer e.runner.limiter.enter()
 	began := clock.Now()
-	answer, err := e.runner.runHandler(context.WithValue(ctx, handleKey{}, &e.Handle), name, handler)
+	answer, err := e.runner.runHandler(context.WithValue(ctx, handleKey{}, &e.Handle), name,
+		func(ctx context.Context) ([]byte, error) {
+			result, failure := handler(ctx)
+			return result, cmp.Or(failure, e.unsent)
+		})
 	if time.Since(began) >= blockingAfter {
 		e.blockedUntil = clock.Now()
 	}
@@ -157,6 +159,7 @@ func (e *entity) resetHandle(timers map[string]int64) {
 	e.isDeleted = false
 	e.published = publications{}
 	e.sent = nil
+	e.unsent = nil
 }
 
 // handleKey is the key of the entity's *Handle in the context of a handler.

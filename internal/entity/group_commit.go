@@ -37,10 +37,10 @@ type completedCall struct {
 }
 
 // mayShare reports whether t may join a group commit. If a group commit conflicts with another
-// write, all its handlers run again, which an at-most-once call does not allow. A resent call has
-// to wait for the outcome of its first attempt, which may be in the group.
+// write, all its handlers run again, which an at-most-once call does not allow. A resent at-least-once
+// call has to wait for the outcome of its first attempt, which may be in the group.
 func (e *entity) mayShare(t *queuedCall) bool {
-	return t.Target != replica.TargetTimers && !t.AtMostOnce && !t.Resent && !t.needsOwnWrite && !e.needsRecordFor(t)
+	return t.Target != replica.TargetTimers && !t.AtMostOnce && !t.mayRunTwice() && !t.needsOwnWrite && !e.needsRecordFor(t)
 }
 
 // mayShareFirst reports whether the first two calls in the queue may share a write.
@@ -67,6 +67,10 @@ func (e *entity) executeShared() {
 			}
 			r, err := e.runOn(ctx, t, before)
 			isIntact = err == nil
+			if err == errWriteConflict { // from the write of the handler's id
+				t.needsOwnWrite = true
+				return r.answer, nil
+			}
 			if isIntact {
 				next, needsWrite = r.next, r.needsWrite
 				t.needsOwnWrite = r.beginsAttempt
@@ -75,6 +79,10 @@ func (e *entity) executeShared() {
 		})
 		if !wait() {
 			e.forget() // this handler built on the earlier calls' changes, which may not be stored
+			return
+		}
+		if t.needsOwnWrite && !isIntact {
+			e.forget() // all calls of the group stay in the queue
 			return
 		}
 		if t.needsOwnWrite {
@@ -176,6 +184,8 @@ func (w *groupCommit) confirm() error {
 	}
 	ctx, cancel := e.runner.contextUntil(deadline)
 	defer cancel()
+	e.storing.Lock()
+	defer e.storing.Unlock()
 	if w.needsWrite {
 		w.next.Wake = e.record.Wake // the previous commit may have changed Wake while a handler ran
 		return e.store(ctx, w.next)

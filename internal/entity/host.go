@@ -33,6 +33,10 @@ type Config struct {
 	// Series returns how long the cluster keeps idempotency keys, and whether all members have
 	// state.CapabilityCallSeries. If it is nil, ids of series get no special treatment.
 	Series func() (keyedWindow time.Duration, isSupported bool)
+	// SharesRequestID reports whether a member of a release before 0.9 may run, or may have run, a call
+	// whose id has the given time. Such a member gives the handler the id of the call itself. If it is
+	// nil, there is no such member.
+	SharesRequestID func(time.Time) bool
 	// ActiveCallsMax returns how many entities of a service may use the store at once. If it is nil, all may.
 	ActiveCallsMax func() int
 	// Quotas may be nil.
@@ -63,17 +67,18 @@ type Router interface {
 
 // Host runs the services of one member. It is safe for concurrent use.
 type Host struct {
-	client         *client.Client
-	router         Router
-	quotas         Quotas
-	log            *slog.Logger
-	tracer         *tracing.Tracer
-	time           func() clock.Span
-	series         func() (time.Duration, bool)
-	random         func() uint64
-	activeCallsMax func() int
-	runners        map[string]*serviceRunner
-	outboxes       outboxReads
+	client          *client.Client
+	router          Router
+	quotas          Quotas
+	log             *slog.Logger
+	tracer          *tracing.Tracer
+	time            func() clock.Span
+	series          func() (time.Duration, bool)
+	sharesRequestID func(time.Time) bool
+	random          func() uint64
+	activeCallsMax  func() int
+	runners         map[string]*serviceRunner
+	outboxes        outboxReads
 	// id is random, and so differs after a restart. started is the time of NewHost.
 	id      uint64
 	started time.Time
@@ -92,27 +97,31 @@ type Host struct {
 // NewHost starts the services, whose definitions must be valid. The caller has to call Close.
 func NewHost(c Config) *Host {
 	h := &Host{
-		client:         c.Client,
-		router:         c.Router,
-		quotas:         c.Quotas,
-		log:            c.Logger,
-		tracer:         c.Tracer,
-		time:           c.Time,
-		series:         c.Series,
-		random:         c.Random,
-		activeCallsMax: c.ActiveCallsMax,
-		id:             rand.Uint64(),
-		started:        clock.Now(),
-		runners:        make(map[string]*serviceRunner),
-		calls:          gate.New(),
-		background:     gate.New(),
-		workers:        workers.ForFuncs(),
+		client:          c.Client,
+		router:          c.Router,
+		quotas:          c.Quotas,
+		log:             c.Logger,
+		tracer:          c.Tracer,
+		time:            c.Time,
+		series:          c.Series,
+		sharesRequestID: c.SharesRequestID,
+		random:          c.Random,
+		activeCallsMax:  c.ActiveCallsMax,
+		id:              rand.Uint64(),
+		started:         clock.Now(),
+		runners:         make(map[string]*serviceRunner),
+		calls:           gate.New(),
+		background:      gate.New(),
+		workers:         workers.ForFuncs(),
 	}
 	if h.random == nil {
 		h.random = rand.Uint64
 	}
 	if h.activeCallsMax == nil {
 		h.activeCallsMax = unlimited
+	}
+	if h.sharesRequestID == nil {
+		h.sharesRequestID = func(time.Time) bool { return false }
 	}
 	if h.time == nil {
 		h.time = func() clock.Span { return clock.Exactly(clock.Now()) }

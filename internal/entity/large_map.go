@@ -47,10 +47,14 @@ func newLargeMap(e *entity) *largeMap {
 // stateReadError is the cause with which a handler is aborted because its state can't be read.
 type stateReadError struct{ error }
 
-// isAborted reports whether the handler with the context ctx was aborted by largeMap.read.
+// isAborted reports whether the handler with the context ctx was aborted by largeMap.read or
+// Handle.RequestID.
 func isAborted(ctx context.Context) bool {
-	_, is := errors.AsType[stateReadError](context.Cause(ctx))
-	return is
+	switch context.Cause(ctx).(type) {
+	case stateReadError, unstoredIDError:
+		return true
+	}
+	return false
 }
 
 // runMethod is entity.runMethod for an entity with a large map.

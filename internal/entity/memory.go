@@ -26,7 +26,7 @@ func (e *entity) executeInMemory(ctx context.Context, t *queuedCall) (none repli
 	if e.isDeleted && err == nil && !answer.Failed {
 		e.typed, e.state = nil, nil
 	}
-	if t.Resent && err == nil {
+	if t.mayRunTwice() && err == nil {
 		e.record.Resent = append(e.record.Resent, r.resentEntry(t, answer)...)
 		e.record.Resent = trimResent(e.record.Resent, r.host.earliest(), r.def.Limits.OnceWindow)
 	}
@@ -37,6 +37,13 @@ func (e *entity) executeInMemory(ctx context.Context, t *queuedCall) (none repli
 	remembered := answer
 	if err != nil {
 		remembered = replica.CallAnswer{Failed: true, Body: []byte(err.Error())}
+	}
+	isTooLarge := len(answer.Body) > onceAnswerBytesMax && t.IsResendable()
+	// A cache would keep a copy of its state for each caller. A retry finds the answer in r.recent.
+	isCostly := t.IsFirst && len(answer.Body) > smallAnswerBytesMax && !answer.Failed
+	if isTooLarge || isCostly {
+		e.record.dedupLog = e.record.withoutAnswer(t.Request).trimmed(r.host.earliest(), r.retention())
+		return answer, nil
 	}
 	calls, tooLarge := e.record.withCall(t, remembered)
 	if tooLarge != nil {

@@ -37,12 +37,6 @@ func (e *entity) executeMerging(ctx context.Context, t *queuedCall) (answer repl
 		return replica.CallAnswer{}, err
 	}
 	changes := state.takeChanges()
-	if e.isDeleted || len(changes) > 0 {
-		if recorded, found, err := e.findRecorded(ctx, t); found {
-			e.forget()
-			return recorded, err
-		}
-	}
 	switch {
 	case answer.Failed:
 		e.forget()
@@ -52,7 +46,7 @@ func (e *entity) executeMerging(ctx context.Context, t *queuedCall) (answer repl
 			return e.storedMap().Clear(ctx, client.R(cmp.Or(r, client.Quorum)))
 		})
 	case len(changes) > 0:
-		err = e.updateMap(ctx, t, changes)
+		err = e.storedMap().Update(ctx, changes)
 	}
 	return answer, errorOf(err, "the entity's changes can't be stored", true)
 }

@@ -31,10 +31,10 @@ func (r *serviceRunner) beginInPartition(t *queuedCall) error {
 	}
 	if !r.host.calls.Go(func() {
 		answer, err := r.runCall(t, func(ctx context.Context) (replica.CallAnswer, error) {
-			p := &Partition{ID: ring.PartitionID(t.Partition), Caller: t.caller(), runner: r}
+			p := &Partition{ID: ring.PartitionID(t.Partition), Caller: r.callerOf(t), runner: r}
 			t.hasRun = true
 			return r.runHandler(ctx, t.Method, func(ctx context.Context) ([]byte, error) {
-				return r.def.PartitionMethods[t.Method](idreuse.Watch(ctx, p.Caller.Request), p, t.Body)
+				return r.def.PartitionMethods[t.Method](idreuse.Watch(ctx, t.Request), p, t.Body)
 			})
 		})
 		r.mu.Lock()

@@ -84,9 +84,15 @@ var unkeptAnswer = replica.CallAnswer{Failed: true, Code: "ringd/unkept", Body: 
 func (r *serviceRunner) remember(t *queuedCall, result *callResult, before entityRecord) (err error) {
 	kept := result.answer
 	isLarge := len(kept.Body) > smallAnswerBytesMax && !kept.Failed
-	if isLarge && r.isUnderQuota() && result.next.sameEntity(before) && len(t.published.messages) == 0 {
+	isTooLarge := len(kept.Body) > onceAnswerBytesMax && t.IsResendable()
+	onlyReads := result.next.sameEntity(before) && len(t.published.messages) == 0
+	switch {
+	case onlyReads && (isTooLarge || isLarge && r.isUnderQuota()):
 		kept = unkeptAnswer
 		result.answer.Code = callresult.CodeOnlyRead
+	case isTooLarge:
+		result.next.dedupLog = result.next.withoutAnswer(t.Request)
+		return nil
 	}
 	if kept.Failed && len(kept.Body) > freeAnswerBytesMax && r.isUnderQuota() {
 		kept.Body = kept.Body[:freeAnswerBytesMax] // no quota refuses a call that has failed

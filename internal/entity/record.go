@@ -26,12 +26,18 @@ type entityRecord struct {
 	Waiting wakeUpEntry `json:"waiting,omitzero"`
 	// Attempts has the overdue timers whose handlers have begun and have stored no outcome, by name.
 	Attempts map[string]mailbox.Attempt `json:"attempts,omitempty"`
+	// TimerIDs and MessageIDs have the request ids for which handlers have asked, until they succeed.
+	TimerIDs   handlerIDs `json:"timer_ids,omitempty"`
+	MessageIDs handlerIDs `json:"message_ids,omitempty"`
 	// Restores counts the restores that have brought the entity with timers or outgoing messages. It
 	// keeps the record from expiring, so that a later restore can tell whether its backup is older than
 	// the last of these.
 	Restores int `json:"restores,omitempty"`
 	dedupLog
 	mailbox.Mailbox
+	// known is State without the fields that this program's type lacks. It is nil if State has no such
+	// field, and is not stored.
+	known []byte
 	// freedBytes is the room that the messages handled since the last write free under the entity's
 	// quotas. It is not stored.
 	freedBytes int
@@ -64,6 +70,16 @@ func decodeRecord(value []byte) (entityRecord, error) {
 func StateIn(value []byte) ([]byte, error) {
 	r, err := decodeRecord(value)
 	return r.State, err
+}
+
+// withState returns r with the given state, of which this program knows the given part.
+func (r entityRecord) withState(state, known []byte) entityRecord {
+	r.State = state
+	r.known = nil
+	if !bytes.Equal(state, known) {
+		r.known = known
+	}
+	return r
 }
 
 // isEmpty reports whether the record has no state, timers or messages. It may still hold recent

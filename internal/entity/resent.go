@@ -16,6 +16,7 @@ import (
 
 // This file makes the attempts of an at-least-once call harmless once the call was resent. The
 // entity remembers the resent attempt, and gives its answer to every attempt that comes later.
+// Exactly-once calls share the member's memory of recent answers.
 
 const (
 	// resentAnswerBytesMax bounds the answer that is remembered for a resent call. Only a third
@@ -28,13 +29,24 @@ const (
 	recentBytesMax = 4 << 20
 )
 
-// isAtLeastOnce reports whether t is a client's call of an entity with the default delivery.
+// isAtLeastOnce reports whether t is a client's call of an entity with at-least-once delivery.
 func (t *queuedCall) isAtLeastOnce() bool {
 	return t.Target == replica.TargetEntity && !t.Once && !t.AtMostOnce && t.visit == nil
 }
 
-// callHash identifies the attempts of an at-least-once call. The request id is not enough, because
-// this delivery allows a caller to use one id for different calls.
+// mayRunTwice reports whether t is an at-least-once call of which an earlier attempt may have run.
+func (t *queuedCall) mayRunTwice() bool { return t.Resent && !t.Once }
+
+// isAlwaysRemembered reports whether the entity remembers t even if it changes nothing.
+func (t *queuedCall) isAlwaysRemembered() bool { return t.Resent || t.Once && !t.IsFirst }
+
+// errNotResent answers a resent call of a Merging entity. Such an entity has no record in which it
+// could find the earlier attempt, or stop it.
+var errNotResent = errNotRemembered(
+	"an earlier attempt may have run, and an entity whose state merges can't tell, so the call is not run again")
+
+// callHash identifies the attempts of a call. The request id is not enough, because
+// at-least-once delivery allows a caller to use one id for different calls.
 type callHash [10]byte
 
 func (t *queuedCall) hash() (h callHash) {
@@ -60,17 +72,28 @@ func (r *serviceRunner) recall(o dedupLog, t *queuedCall) (replica.CallAnswer, b
 		if found && o.isOfAnotherUser(t.Request, t.User) {
 			return replica.CallAnswer{}, false, errAnotherUser
 		}
-		return answer, found, err
+		if err == errTooOld && t.IsFirst {
+			err = errFirstTooOld
+		}
+		return r.orRecent(t, answer, found, err)
 	case len(o.Resent) > 0 && t.isAtLeastOnce():
 		answer, found, err := findResent(o.Resent, t.hash())
-		if err == errAnswerDropped {
-			if recent, ok := r.recent.find(t); ok {
-				return recent, true, nil
-			}
-		}
-		return answer, found, err
+		return r.orRecent(t, answer, found, err)
 	}
 	return replica.CallAnswer{}, false, nil
+}
+
+// orRecent returns the result of a look-up in the log. If the log has dropped the answer, it returns
+// the one in this member's memory, if there is one.
+func (r *serviceRunner) orRecent(
+	t *queuedCall, answer replica.CallAnswer, found bool, err error,
+) (replica.CallAnswer, bool, error) {
+	if err == errAnswerDropped {
+		if recent, ok := r.recent.find(t); ok {
+			return recent, true, nil
+		}
+	}
+	return answer, found, err
 }
 
 // readAgain answers a repeated call of a Strict entity whose answer was too large to be remembered.
@@ -124,7 +147,7 @@ func trimResent(list []byte, now int64, window time.Duration) []byte {
 	return nil
 }
 
-// recentAnswers has the answers to a service's latest at-least-once calls at this member. If a
+// recentAnswers has the answers to a service's latest calls that the log may lack. If a
 // member was only slow, the resent call reaches it after the first attempt, and need not run again.
 // It is safe for concurrent use.
 type recentAnswers struct {

@@ -16,15 +16,12 @@ func resent(call replica.Call) replica.Call {
 	return call
 }
 
-// withEachKind runs a test for a service of each kind, at the members 0 and 1.
+// withEachKind runs a test for a service of each kind that takes resent calls, at the members 0 and 1.
 func withEachKind(t *testing.T, test func(*world, Kind)) {
-	for name, k := range map[string]Kind{"strict": Strict, "merging": Merging, "in memory": InMemory} {
+	for name, k := range map[string]Kind{"strict": Strict, "in memory": InMemory} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				switch def := w.services[0]; k {
-				case Merging:
-					w.services[0] = mergingService()
-				case InMemory:
+				if def := w.services[0]; k == InMemory {
 					def.Kind, def.BucketType, def.OnTimer = InMemory, "", nil
 				}
 				w.start(0)
@@ -50,7 +47,6 @@ func TestALateAttemptUndoesNoLaterCall(t *testing.T) {
 			w.do(key, "note later", "later")
 			w.is(w.send(woken, first), "")
 			w.is(w.send(woken, resent(first)), "")
-			w.pass(mergeEvery)
 			w.do(key, "look", "later")
 
 			first.Body = []byte("note other") // another call with the same id
@@ -126,20 +122,12 @@ func TestAResentReadIsAnsweredIfNothingCanBeWritten(t *testing.T) {
 	})
 }
 
-func TestAMergingEntityWorksWithoutTheTypeOfResentCalls(t *testing.T) {
+func TestAMergingEntityRunsNoResentCall(t *testing.T) {
 	withMerging(t, func(w *world) {
-		w.locked(func() { delete(w.types, resentType) })
-		w.failNext("create", fault{end: refused})
-		w.is(w.send(0, resent(w.newCall("k", "note a"))), "a")
+		call := w.newCall("k", "note a")
+		w.is(w.send(0, call), "a")
+		w.do("k", "delete", "a")
+		w.is(w.send(0, resent(call)), kind(replica.KindUnknown))
+		w.do("k", "look", "")
 	})
-}
-
-func TestAResentCallWritesWithoutAMajorityOnlyIfItsTypeIsSloppy(t *testing.T) {
-	for isSloppy, want := range map[bool]string{true: "a", false: kind(replica.KindUnavailable)} {
-		withMerging(t, func(w *world) {
-			w.locked(func() { w.types[MergingType].Sloppy = &isSloppy })
-			w.isMinority.Store(true)
-			w.is(w.send(0, resent(w.newCall("k", "note a"))), want)
-		})
-	}
 }

@@ -55,6 +55,8 @@ type entity struct {
 	// within it. Both are nil while the entity is not loaded.
 	typed, state any
 	storedState
+	// storing orders the write of a group commit and that of a handler's id, which may run beside it.
+	storing sync.Mutex
 	retries retryShare
 	// blockedUntil is when the last handler ended that ran for blockingAfter or longer.
 	blockedUntil time.Time
@@ -164,7 +166,8 @@ func (r *serviceRunner) call(
 	t := &queuedCall{Call: call, traceparent: traceparent, done: make(chan struct{})}
 	t.deadline, _ = ctx.Deadline()
 	t.repeatsRead = repeatsRead(t.Call)
-	t.Resent = t.Resent && t.isAtLeastOnce()
+	t.Resent = t.Resent && t.Target == replica.TargetEntity && !t.AtMostOnce
+	t.IsFirst = t.IsFirst && t.Once && !t.Resent
 	awaited := t
 	if call.Target == replica.TargetPartition {
 		err = r.beginInPartition(t)
@@ -219,7 +222,9 @@ func (r *serviceRunner) check(call replica.Call) error {
 			"can't be exactly once for a call of a partition: only a single entity has a record in which to detect a retry")
 	case call.Once && d.Kind == Merging:
 		return replica.Invalid("delivery",
-			"can't be exactly once for service %q: its state merges, so both sides of a network partition may execute the call", d.Name)
+			"can't be exactly once for service %q: its state merges, so both sides of a network partition may execute the call. Call it at most once, without a request id", d.Name)
+	case call.Resent && d.Kind == Merging && call.Target == replica.TargetEntity && !call.AtMostOnce:
+		return errNotResent
 	}
 	return nil
 }
@@ -245,7 +250,7 @@ func (r *serviceRunner) enqueue(p ring.PartitionID, t *queuedCall) (*queuedCall,
 	e := r.mu.entities[p][t.Key]
 	if e != nil {
 		i := slices.IndexFunc(e.queue, func(other *queuedCall) bool {
-			return other.Request == t.Request && other.visit == nil && (other.Resent || !t.Resent)
+			return other.Request == t.Request && other.visit == nil && (other.isAlwaysRemembered() || !t.isAlwaysRemembered())
 		})
 		if i >= 0 {
 			return e.queue[i], nil
@@ -459,7 +464,7 @@ func (e *entity) finishFirstLocked(answer replica.CallAnswer, err error) {
 	e.queue = e.queue[1:]
 	e.begun = max(e.begun-1, 0)
 	e.runner.addCallsLocked(t, -1)
-	if err == nil && t.isAtLeastOnce() {
+	if err == nil && (t.IsFirst || t.isAtLeastOnce()) && e.runner.def.Kind != Merging {
 		e.runner.recent.add(t.hash(), answer)
 	}
 	t.finish(answer, err)

@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ const OutboxFullCode = "outbox-full"
 const retryAfter = 5 * time.Second
 
 // Send adds a message to those that are stored with the handler's changes. The body must be JSON.
+// An error makes the handler fail.
 func (h *Handle) Send(service, key, name string, body []byte) error {
 	now := h.runner.host.earliest()
 	m := mailbox.Message{
@@ -29,16 +31,23 @@ func (h *Handle) Send(service, key, name string, body []byte) error {
 		RetryAt: now + retryAfter.Milliseconds(),
 	}
 	if err := h.runner.checkSendable(m); err != nil {
-		return fmt.Errorf("message %q can't be sent: %w", name, err)
+		return h.FailSend(fmt.Errorf("message %q can't be sent: %w", name, err))
 	}
 	if err := mailbox.CheckRoom(m, h.undelivered, h.sent); err != nil {
-		return &client.CallError{
+		return h.FailSend(&client.CallError{
 			Code:    OutboxFullCode,
 			Message: fmt.Sprintf("the outbox has no room for message %q to %v: %v", name, m.To, err),
-		}
+		})
 	}
 	h.sent = append(h.sent, m)
 	return nil
+}
+
+// FailSend records that a message can't be sent, and returns err. The running handler then fails even
+// if it ignores the error, so that its changes are not stored without the message.
+func (h *Handle) FailSend(err error) error {
+	h.unsent = cmp.Or(h.unsent, err)
+	return err
 }
 
 // checkSendable returns an error if m could not be stored, or could never be delivered.

@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/exempt"
+	"github.com/ringd/ringd/internal/format/jsonscan"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
 )
@@ -96,7 +97,7 @@ func (e *entity) runStrict(ctx context.Context, t *queuedCall) (answer replica.C
 	if err == nil && r.beginsAttempt {
 		return e.runStrict(ctx, t)
 	}
-	if t.Resent && isUnwritable(err) && r.next.sameEntity(e.record) {
+	if (t.mayRunTwice() || t.IsFirst) && isUnwritable(err) && r.next.sameEntity(e.record) {
 		return r.answer, false, nil // reads go on while nothing can be written
 	}
 	// A write that was rejected as invalid does not show whether the state in memory was current.
@@ -131,7 +132,7 @@ func (e *entity) runOn(ctx context.Context, t *queuedCall, before entityRecord) 
 	// Looking up the call in a possibly stale record is safe. An answer found there was committed. If a
 	// newer record has the answer, the conditional write will fail.
 	r.answer, r.isRemembered, err = e.runner.recall(before.dedupLog, t)
-	lacksAnswer := t.Resent && err == errAnswerDropped || t.repeatsRead && err != nil
+	lacksAnswer := t.mayRunTwice() && err == errAnswerDropped || t.repeatsRead && err != nil
 	if lacksAnswer || r.answer.Code == unkeptAnswer.Code {
 		return e.readAgain(ctx, t, before)
 	}
@@ -143,11 +144,16 @@ func (e *entity) runOn(ctx context.Context, t *queuedCall, before entityRecord) 
 		return r, err
 	}
 	r.next, err = e.outcome(before, r.answer.Failed)
-	if err == nil && t.Once {
+	r.needsWrite = !r.next.sameEntity(before)
+	onlyReads := !r.needsWrite && len(t.published.messages) == 0
+	switch {
+	case err != nil, !t.Once && !t.Resent:
+	case t.IsFirst && onlyReads: // the caller takes this answer only if it has sent no other attempt
+	case t.Resent && !r.needsWrite && e.runner.host.router.IsMirror(e.runner.def.BucketType): // no attempt can change it
+	case t.Once:
 		err = e.runner.remember(t, &r, before)
-	}
-	r.needsWrite = t.Once || !r.next.sameEntity(before)
-	if t.Resent && !e.runner.host.router.IsMirror(e.runner.def.BucketType) { // no attempt can change a mirror
+		r.needsWrite = true
+	default:
 		r.next.Resent = slices.Concat(before.Resent, e.runner.resentEntry(t, r.answer))
 		r.needsWrite = true
 	}
@@ -185,8 +191,23 @@ func (e *entity) load(ctx context.Context) (hasChanged bool, err error) {
 	}
 	// Re-encode the state. Another version of the program may have encoded it differently, and a call
 	// that changes nothing would then seem to need a write.
-	e.record.State, err = e.runner.encodeState(e.state)
+	known, err := e.runner.encodeState(e.state)
+	if err != nil || bytes.Equal(known, e.record.State) {
+		return true, err
+	}
+	e.record, err = e.withUnknownFields(e.record, known, known)
 	return true, err
+}
+
+// withUnknownFields returns r with the state after, and with the fields of r.State that this program's
+// type lacks. The argument before is this program's encoding of r.State.
+func (e *entity) withUnknownFields(r entityRecord, before, after []byte) (entityRecord, error) {
+	state, err := jsonscan.KeepUnknown(r.State, before, after, e.state)
+	if err != nil {
+		return r, permanentErrorf("the stored state has fields that the Go type of service %q lacks at this member, and they would be lost: %v. "+
+			"Deploy the code that has the fields. To drop a field, declare it with the tag `json:\"-\"`", e.runner.def.Name, err)
+	}
+	return r.withState(state, after), nil
 }
 
 // restore replaces the entity's in-memory state with the state in the given record.
@@ -224,7 +245,9 @@ func (e *entity) outcome(before entityRecord, hasFailed bool) (entityRecord, err
 	next := before
 	next.Outbox = append(slices.Clip(before.Outbox), e.sent...)
 	if e.isDeleted {
-		next.State, next.Timers = nil, nil
+		next = next.withState(nil, nil)
+		next.Timers = nil
+		next.TimerIDs = nil
 		e.typed, e.state = e.runner.def.New(&e.Handle)
 		return next, nil
 	}
@@ -232,8 +255,16 @@ func (e *entity) outcome(before entityRecord, hasFailed bool) (entityRecord, err
 	if err != nil {
 		return next, err
 	}
-	next.State = state
 	next.Timers = e.timers
+	next.TimerIDs = before.TimerIDs.without(func(name string, _ []byte) bool { return e.timers[name] != before.Timers[name] })
+	switch {
+	case before.known == nil:
+		next.State = state
+	case !bytes.Equal(state, before.known):
+		if next, err = e.withUnknownFields(next, before.known, state); err != nil {
+			return next, err
+		}
+	}
 	if before.State == nil {
 		// A read-only call to an entity that does not exist must not create it.
 		_, empty := e.runner.def.New(&e.Handle)
@@ -254,6 +285,7 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 	isExempt := r.isUnderQuota() && !next.addsData(e.record)
 	next.dedupLog = next.trimmed(r.host.earliest(), keep)
 	next = next.withoutCancelledAttempts()
+	next.MessageIDs = next.pendingMessageIDs(e.record, r.host.time().Earliest)
 	if !r.def.SendsMessages {
 		next.Restores = 0 // no restore can repeat a message, so the record may expire
 	}
@@ -269,7 +301,7 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 		return permanentErrorf("the entity's record can't be encoded: %v", err)
 	}
 	var expiry time.Time
-	if next.isEmpty() && next.Restores == 0 {
+	if next.isEmpty() && next.Restores == 0 && len(next.MessageIDs) == 0 {
 		expiry = r.host.time().Latest.Add(2*next.longestWindow(keep) + clockSkewMax)
 	}
 	if isExempt {

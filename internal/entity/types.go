@@ -24,9 +24,6 @@ func (r *serviceRunner) awaitTypes(ctx context.Context) bool {
 	for pause := backoff.Min; ; pause = backoff.Next(pause) {
 		err := r.ensureTypes(ctx)
 		if err == nil {
-			if r.def.Kind == Merging {
-				_ = r.ensureResentType(ctx) // each resent call tries again
-			}
 			return true
 		}
 		if e, ok := errors.AsType[*replica.Error](err); ok && e.Lasting {

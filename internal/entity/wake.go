@@ -158,6 +158,11 @@ func (e *entity) runTimer(ctx context.Context, t *queuedCall, name string) error
 	t.stage.Store(stageStore)
 	e.hasSlowTimer.Store(time.Since(began) >= slowAfter)
 	messages := e.takePublished()
+	if unstored, ok := failure.(unstoredIDError); ok {
+		if replica.KindOf(unstored.error) != replica.KindInvalid { // otherwise the record has no room for the id
+			return unstored.error
+		}
+	}
 	if failure == nil {
 		err := e.storeWoken(next.withoutAttempt(name))
 		if err == nil {
@@ -236,17 +241,21 @@ func (r entityRecord) firstDue(passed int64) (name string, isDue bool) {
 // fire runs the OnTimer handler for the named timer, and returns the resulting record.
 func (e *entity) fire(ctx context.Context, name string) (entityRecord, error) {
 	e.undelivered = e.record.Outbox
-	answer, err := e.runHandler(ctx, timerMethod, e.record.Timers, func(ctx context.Context) ([]byte, error) {
+	handler := func(ctx context.Context) ([]byte, error) {
 		e.CancelTimer(name)
 		return nil, e.runner.def.OnTimer(ctx, e.typed, name)
-	})
+	}
+	answer, err := e.runWithStoredID(ctx, timerMethod, name, timerIDsOf, e.record.Timers, handler)
 	switch {
 	case err != nil:
 		return entityRecord{}, err
 	case answer.Failed:
 		return entityRecord{}, errors.New(string(answer.Body))
 	}
-	return e.outcome(e.record, false)
+	next, err := e.outcome(e.record, false)
+	// The handler may have set the timer again for the same time.
+	next.TimerIDs = next.TimerIDs.without(func(timer string, _ []byte) bool { return timer == name })
+	return next, err
 }
 
 // postpone rolls back the changes of a timer that has failed, and sets the timer again. If it

@@ -85,6 +85,7 @@ func (c *Core) callFrom(r *ringdv1.CallRequest) (replica.Call, error) {
 		Once:       r.Delivery == ringdv1.Delivery_DELIVERY_EXACTLY_ONCE,
 		AtMostOnce: r.Delivery == ringdv1.Delivery_DELIVERY_AT_MOST_ONCE,
 		Resent:     r.Resent,
+		IsFirst:    r.First,
 	}
 	if r.Service == "" {
 		return call, replica.Invalid("service", "is empty")

@@ -38,10 +38,16 @@ type CallRequest struct {
 	// request_id is as in PutRequest. All attempts of a call must have the same one.
 	RequestId []byte               `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Timeout   *durationpb.Duration `protobuf:"bytes,8,opt,name=timeout,proto3" json:"timeout,omitempty"`
-	// resent says that an earlier at-least-once attempt of this call, with the same request id, may have run or may still
-	// run. The entity remembers this attempt, and drops the others if they arrive later. So once this attempt is sent, only
-	// the answer to an attempt with resent ends the call. Other deliveries, and calls of partitions, ignore the field.
-	Resent        bool `protobuf:"varint,9,opt,name=resent,proto3" json:"resent,omitempty"`
+	// resent says that an earlier attempt of this call, with the same request id, may have run or may still run. The entity
+	// remembers this attempt, and drops the others if they arrive later. So once this attempt is sent, only the answer to an
+	// attempt with resent ends the call. An entity whose state merges does not run such an attempt. Calls at most once, and
+	// calls of partitions, ignore the field.
+	Resent bool `protobuf:"varint,9,opt,name=resent,proto3" json:"resent,omitempty"`
+	// first says that no other attempt of this exactly-once call may have run or may still run, and that any further attempt
+	// will have resent. If the call changes nothing, the entity then stores nothing. It has no effect with an idempotency key.
+	//
+	// With first or resent, an exactly-once call may have a result above 64 KiB. The entity does not remember that result.
+	First         bool `protobuf:"varint,10,opt,name=first,proto3" json:"first,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -146,6 +152,13 @@ func (x *CallRequest) GetTimeout() *durationpb.Duration {
 func (x *CallRequest) GetResent() bool {
 	if x != nil {
 		return x.Resent
+	}
+	return false
+}
+
+func (x *CallRequest) GetFirst() bool {
+	if x != nil {
+		return x.First
 	}
 	return false
 }
@@ -280,7 +293,7 @@ var File_ringd_v1_services_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_services_proto_rawDesc = "" +
 	"\n" +
-	"\x17ringd/v1/services.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\"\xad\x02\n" +
+	"\x17ringd/v1/services.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\"\xc3\x02\n" +
 	"\vCallRequest\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12\x12\n" +
 	"\x03key\x18\x02 \x01(\fH\x00R\x03key\x12\x1e\n" +
@@ -291,7 +304,9 @@ const file_ringd_v1_services_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\a \x01(\fR\trequestId\x123\n" +
 	"\atimeout\x18\b \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x16\n" +
-	"\x06resent\x18\t \x01(\bR\x06resentB\b\n" +
+	"\x06resent\x18\t \x01(\bR\x06resent\x12\x14\n" +
+	"\x05first\x18\n" +
+	" \x01(\bR\x05firstB\b\n" +
 	"\x06target\"\x8d\x01\n" +
 	"\fCallResponse\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\x122\n" +

@@ -16,9 +16,9 @@ const timeBytes = 6
 
 // Guard remembers the writes of one run of a handler. It is safe for concurrent use.
 type Guard struct {
-	call [16]byte
-	mu   struct {
+	mu struct {
 		sync.Mutex
+		call    [16]byte
 		digests map[idAndTarget][sha256.Size]byte
 	}
 }
@@ -32,14 +32,29 @@ type guardKey struct{}
 
 // Watch returns the context for one run of a handler, whose call has the given request id.
 func Watch(ctx context.Context, call [16]byte) context.Context {
-	return context.WithValue(ctx, guardKey{}, &Guard{call: call})
+	g := new(Guard)
+	g.mu.call = call
+	return context.WithValue(ctx, guardKey{}, g)
+}
+
+// SetID replaces the id that Watch got for ctx. It is for a handler that gets its id while it runs.
+func SetID(ctx context.Context, call [16]byte) {
+	g := ctx.Value(guardKey{}).(*Guard)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.mu.call = call
 }
 
 // For returns the guard of a write with the given id. It returns nil unless ctx comes from Watch, and
 // the id may be that of the call or derived from it.
 func For(ctx context.Context, id [16]byte) *Guard {
 	g, ok := ctx.Value(guardKey{}).(*Guard)
-	if !ok || !bytes.Equal(id[:timeBytes], g.call[:timeBytes]) {
+	if !ok {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !bytes.Equal(id[:timeBytes], g.mu.call[:timeBytes]) {
 		return nil
 	}
 	return g

@@ -58,6 +58,8 @@ var Quota = Pattern{"quota", "have the quota raised"}
 var (
 	// OnlyMergePatches is how releases up to 0.5 refuse another kind of patch. They see an empty one.
 	OnlyMergePatches = Pattern{Phrase: "patch: is not JSON"}
+	// LargeResult is how releases up to 0.8 refuse an exactly-once call whose result they can't remember.
+	LargeResult = Pattern{Phrase: "for an exactly-once call"}
 	// NoMending is how a site of a release up to 0.3 closes a connection that is to mend it.
 	NoMending = Pattern{Phrase: "without a message that is known"}
 	// NoHealthReport is the reason of an Unanswered in which releases up to 0.6 don't set

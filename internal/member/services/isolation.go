@@ -11,7 +11,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// A client waits for an at-least-once call as long as the member answers its probes. So a member
+// The Go client waits for a call as long as the member answers its probes. So a member
 // that clients can reach, but that can't reach an entity's state, has to give the call up itself.
 
 // isolationCheckEvery is how often a member checks that it can still finish a slow call.
@@ -20,7 +20,7 @@ const isolationCheckEvery = time.Second
 var errIsolated = replica.Errorf(replica.KindNotOwner,
 	"the member reaches too few of the members that store the service's states")
 
-// runUnlessIsolated runs an at-least-once call, and stops waiting for it if this member is isolated.
+// runUnlessIsolated runs a call that its client can resend, and stops waiting for it if this member is isolated.
 func (r *Router) runUnlessIsolated(
 	ctx context.Context, host *entity.Host, p ring.PartitionID, call replica.Call, traceparent string,
 ) (replica.CallAnswer, error) {

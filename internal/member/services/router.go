@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/entity"
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/monitor/metrics"
@@ -53,6 +54,8 @@ type Router struct {
 	// forwarding counts the calls that wait for other members.
 	forwarding atomic.Int32
 	restores   entity.Restores
+	// oldMemberSeenAt is when the cluster last had a member without state.CapabilityHandlerIDs, or nil.
+	oldMemberSeenAt atomic.Pointer[time.Time]
 }
 
 // forwardingMax bounds the service calls that this member has forwarded and that await an answer.
@@ -70,7 +73,11 @@ var errForwardingFull = &replica.Error{
 var errDown = replica.Errorf(replica.KindNotOwner, "the member is down")
 
 // New returns a router. It runs no services until Start is called.
-func New(config Config) *Router { return &Router{config: config} }
+func New(config Config) *Router {
+	r := &Router{config: config}
+	r.noteOldMembers() // the saved cluster state still has the release that this member ran before
+	return r
+}
 
 // RestoreRules returns the rules for restoring the records of services from a backup.
 func (r *Router) RestoreRules() *entity.Restores { return &r.restores }
@@ -101,22 +108,45 @@ func Announce(c state.Capabilities, own []*entity.Definition) state.Capabilities
 func (r *Router) Start(c *client.Client, now *coordinator.TimeOfDay) {
 	r.restores.Connect(c)
 	r.host.Store(entity.NewHost(entity.Config{
-		Services:       r.config.Own,
-		Client:         c,
-		Router:         r,
-		Logger:         r.config.Logger,
-		Metrics:        r.config.Metrics,
-		Tracer:         r.config.Tracer,
-		Time:           now.Now,
-		Quotas:         r.config.Quotas,
-		Series:         r.series,
-		ActiveCallsMax: r.config.ActiveCallsMax,
+		Services:        r.config.Own,
+		Client:          c,
+		Router:          r,
+		Logger:          r.config.Logger,
+		Metrics:         r.config.Metrics,
+		Tracer:          r.config.Tracer,
+		Time:            now.Now,
+		Quotas:          r.config.Quotas,
+		Series:          r.series,
+		SharesRequestID: r.sharesRequestID,
+		ActiveCallsMax:  r.config.ActiveCallsMax,
 	}))
 }
 
 func (r *Router) series() (keyedWindow time.Duration, isSupported bool) {
 	clusterState := r.config.Node.State()
 	return clusterState.Settings.OnceWindow, clusterState.Has(state.CapabilityCallSeries)
+}
+
+// sharedIDsLeadMax is how far the time in the id of an exactly-once call may be ahead of the members' clocks.
+const sharedIDsLeadMax = time.Minute
+
+// noteOldMembers updates r.oldMemberSeenAt, and reports whether there is such a member now.
+func (r *Router) noteOldMembers() bool {
+	clusterState := r.config.Node.State()
+	if clusterState == nil || clusterState.Has(state.CapabilityHandlerIDs) {
+		return false
+	}
+	r.oldMemberSeenAt.Store(new(clock.Now()))
+	return true
+}
+
+// sharesRequestID implements entity.Config.SharesRequestID.
+func (r *Router) sharesRequestID(idTime time.Time) bool {
+	if r.noteOldMembers() {
+		return true
+	}
+	seenAt := r.oldMemberSeenAt.Load()
+	return seenAt != nil && idTime.Before(seenAt.Add(sharedIDsLeadMax))
 }
 
 // Stop ends the member's own services. Further calls do nothing.
@@ -147,7 +177,10 @@ func (r *Router) placement() *entity.Placement {
 // Probe makes the coordinator check which members are up, as long as any member runs a service. It
 // returns when ctx ends.
 func (r *Router) Probe(ctx context.Context) {
-	r.config.Coordinator().ProbeMembers(ctx, func() bool { return !r.placement().IsEmpty() })
+	r.config.Coordinator().ProbeMembers(ctx, func() bool {
+		r.noteOldMembers()
+		return !r.placement().IsEmpty()
+	})
 }
 
 func (r *Router) isUp(id ring.MemberID) bool {
@@ -250,8 +283,7 @@ func (r *Router) runHere(
 	if host == nil {
 		return replica.CallAnswer{}, entity.ErrNotRunning
 	}
-	isFromClient := call.Target == replica.TargetEntity || call.Target == replica.TargetPartition
-	if isFromClient && !call.Once && !call.AtMostOnce {
+	if call.IsResendable() {
 		return r.runUnlessIsolated(ctx, host, p, call, traceparent)
 	}
 	return host.Call(ctx, p, call, traceparent)

@@ -30,6 +30,7 @@ func packCall(m replica.Call) (*peerpb.Call, error) {
 		Once:       m.Once,
 		AtMostOnce: m.AtMostOnce,
 		Resent:     m.Resent,
+		First:      m.IsFirst,
 		Nested:     m.Nested,
 		User:       []byte(m.User),
 	}, nil
@@ -46,6 +47,7 @@ func unpackCall(m *peerpb.Call) (replica.Call, error) {
 		Once:       m.GetOnce(),
 		AtMostOnce: m.GetAtMostOnce(),
 		Resent:     m.GetResent(),
+		IsFirst:    m.GetFirst(),
 		Nested:     m.GetNested(),
 		User:       string(m.GetUser()),
 	}

@@ -63,7 +63,7 @@ func genCall(t *rapid.T) replica.Message {
 		Service: genText(t, "service"), Target: replica.CallTarget(rapid.IntRange(0, int(replica.TargetMessages)).Draw(t, "target")),
 		Key: genText(t, "key"), Partition: rapid.Uint32().Draw(t, "partition"), Method: genText(t, "method"), Body: genBytes(t, "body"),
 		Once: rapid.Bool().Draw(t, "once"), AtMostOnce: rapid.Bool().Draw(t, "at most once"),
-		Resent: rapid.Bool().Draw(t, "resent"), Nested: rapid.Bool().Draw(t, "nested"), User: genText(t, "user"),
+		Resent: rapid.Bool().Draw(t, "resent"), IsFirst: rapid.Bool().Draw(t, "first"), Nested: rapid.Bool().Draw(t, "nested"), User: genText(t, "user"),
 	}
 	copy(c.Request[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "request"))
 	return c

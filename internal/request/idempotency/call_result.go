@@ -25,6 +25,7 @@ func (a *keyedAttempt) runCall(
 			return earlier, err
 		}
 	}
+	call.First = false              // an attempt through another member may be running
 	call.Resent = begun.HasOnlyRead // the entity then reads again, although it has forgotten the id
 	answer, hasOnlyRead, err := a.service.translator.Call(ctx, call)
 	if begun.HasOnlyRead {

@@ -148,6 +148,7 @@ func (r idempotentRequest) content() (string, error) {
 	}
 	if call, ok := bare.Message.(*ringdv1.CallRequest); ok {
 		call.Resent = false
+		call.First = false
 	}
 	if k := bare.storedKey(); k != nil {
 		k.Reset() // skip the key: the receipt is named after it, and a retry may spell the default type differently

@@ -225,8 +225,8 @@ func (f *WriteFlags) Options(cmd *cobra.Command) []WriteOption {
 }
 
 // DefineDelivery registers the --delivery flag on cmd.
-func DefineDelivery(cmd *cobra.Command, to *string) {
-	cmd.Flags().StringVar(to, "delivery", "at-least-once", "at-most-once, at-least-once or exactly-once")
+func DefineDelivery(cmd *cobra.Command, to *string, byDefault string) {
+	cmd.Flags().StringVar(to, "delivery", byDefault, "at-most-once, at-least-once or exactly-once")
 	Must(cmd.RegisterFlagCompletionFunc("delivery",
 		cobra.FixedCompletions([]string{"at-most-once", "at-least-once", "exactly-once"},
 			cobra.ShellCompDirectiveNoFileComp)))

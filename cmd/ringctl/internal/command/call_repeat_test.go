@@ -9,7 +9,7 @@ import (
 
 func TestOnlyExactlyOnceCallsAreRepeated(t *testing.T) {
 	s, id := start(t), client.NewRequestID().String()
-	for _, line := range []string{"call s k m --request-id", "call s k m --delivery at-most-once --request-id"} {
+	for _, line := range []string{"call s k m --delivery at-least-once --request-id", "call s k m --delivery at-most-once --request-id"} {
 		s.fails(exit.Usage, "needs --delivery exactly-once", words(line, id)...)
 	}
 }

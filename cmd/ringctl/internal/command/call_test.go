@@ -39,7 +39,7 @@ func TestCall(t *testing.T) {
 	member := startEmbedded(t, devcluster.Alike(1, tally(), cache))
 	t.Run("entity", func(t *testing.T) {
 		e := member.sub(t)
-		const add = "call --delivery exactly-once tally k add "
+		const add = "call tally k add "
 		e.prints("2\n", add+"2")
 		e.prints("2\n", add)
 		e.in = strings.NewReader("3\n")

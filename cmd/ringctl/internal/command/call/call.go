@@ -36,10 +36,11 @@ method's argument is JSON, or for "-" what stdin has. "ringctl members" lists th
 services that the members run. With accounts, a caller needs a grant to write the
 bucket SERVICE of the bucket type "calls", which need not exist.
 
-If the method returns an error, the exit code is 1. If the answer is lost (exit code 4),
-the call may have had its effect or not. With --delivery exactly-once, the message then
+A call takes effect once. If the method returns an error, the exit code is 1. If the
+answer is lost (exit code 4), the call may have had its effect or not. The message then
 has a request id. Repeat the command with that --request-id: the call has its effect
-only once, if the entity still remembers it (by default for five minutes).
+only once, if the entity still remembers it (by default for five minutes). A service
+whose states merge can't recognise a retry, so its calls are sent only once.
 
 --all calls a method that answers for a whole partition, once in each partition. It
 prints a line for each: the number, a tab, and the result or "missing:" and the reason.
@@ -50,7 +51,7 @@ object: partition, and result or error. An error of the method has its code, if 
 the field service_code.`,
 		Example: `  ringctl call carts alice show
   ringctl call carts alice add '{"item":"milk"}'
-  ringctl call orders 4711 place - --delivery exactly-once < order.json
+  ringctl call orders 4711 place - < order.json
   ringctl call carts --all count`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if f.all {
@@ -69,8 +70,8 @@ the field service_code.`,
 	flags.BoolVar(&f.all, "all", false, "call the method in every partition")
 	flags.BoolVar(&f.key.Base64, "base64", false, "KEY is given in base64 (for bytes that a command line can't hold)")
 	flags.StringVar(&f.requestID, "request-id", "",
-		"repeat the exactly-once call that had this id: 32 hex digits, or a UUID of version 7 (default: a new id)")
-	cli.DefineDelivery(cmd, &f.delivery)
+		"repeat the call that had this id: 32 hex digits, or a UUID of version 7 (default: a new id)")
+	cli.DefineDelivery(cmd, &f.delivery, "exactly-once")
 	for _, name := range []string{"base64", "delivery", "request-id"} {
 		cmd.MarkFlagsMutuallyExclusive("all", name)
 	}
@@ -125,16 +126,23 @@ func callEntity(ctl *cli.Session, cmd *cobra.Command, f callFlags, args []string
 			"only exactly-once calls are deduplicated, so any other call would have its effect again",
 			"--request-id needs --delivery exactly-once")
 	}
+	options := []client.WriteOption{client.WithNewRequestID(id)}
+	if cmd.Flags().Changed("request-id") {
+		options[0] = client.WithRequestID(id)
+	}
+	if cmd.Flags().Changed("delivery") {
+		options = append(options, client.Deliver(delivery))
+	}
 	body, err := argument(ctl, args[3:])
 	if err != nil {
 		return err
 	}
 	return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
-		result, err := c.Service(args[0]).Call(ctx, key, args[2], body, client.Deliver(delivery),
-			client.WithRequestID(id))
+		result, err := c.Service(args[0]).Call(ctx, key, args[2], body, options...)
 		if err != nil {
 			e := callFailure(err)
-			if e.MaybeApplied && delivery == client.ExactlyOnce {
+			failure, _ := errors.AsType[*client.Error](err)
+			if e.MaybeApplied && delivery == client.ExactlyOnce && failure.RequestID == id {
 				e.Hint = fmt.Sprintf("repeat the command with --request-id %s", id)
 			}
 			return e

@@ -101,7 +101,7 @@ func dataAction(ctl *cli.Session, action dataTypeCommand) *cobra.Command {
 		return cmd
 	}
 	write.Define(cmd)
-	cli.DefineDelivery(cmd, &delivery)
+	cli.DefineDelivery(cmd, &delivery, "at-least-once")
 	if action.value != nil {
 		cmd.Flags().BoolVar(&prints, "print", false, "print the value afterwards, which needs a grant to read")
 	}
