@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/service"
 )
 
 func startCluster(ctx context.Context, dir string) (*devcluster.Cluster, error) {
@@ -33,7 +34,7 @@ type device struct {
 
 // buy tries to place the order.
 func (d *device) buy(ctx context.Context) (orderResult, error) {
-	return placeOrder.Call(ctx, d.c, checkout, d.items, client.Deliver(client.ExactlyOnce), client.WithRequestID(d.request))
+	return placeOrder.Call(ctx, d.c, checkout, d.items, client.WithRequestID(d.request))
 }
 
 // play runs the demonstration, and describes each step on out.
@@ -58,13 +59,13 @@ func play(ctx context.Context, cluster *devcluster.Cluster, out io.Writer) (err 
 	fmt.Fprintln(out, "\nThe network is cut. Her phone reaches m1 and m2, her laptop m3 and m4. The cart works on both sides.")
 	cluster.Cut("m1", "m2")
 	for _, d := range devices {
-		d.items, err = addItem.Call(ctx, d.c, customer, d.itemToAdd)
+		err = d.change(ctx, addItem, d.itemToAdd)
 		if err != nil {
 			return err
 		}
 		fmt.Fprintf(out, "  the %s adds %s: %v\n", d.name, d.itemToAdd, d.items)
 	}
-	laptop.items, err = removeItem.Call(ctx, laptop.c, customer, "milk")
+	err = laptop.change(ctx, removeItem, "milk")
 	if err != nil {
 		return err
 	}
@@ -139,11 +140,25 @@ func buyOnBothSides(ctx context.Context, a, b *device, out io.Writer) (winner, l
 	return nil, nil, placed, context.Cause(ctx)
 }
 
+// change adds an item to the cart, or removes one. The client does not resend a call of a merging
+// entity whose answer is lost. The device does, because a set does not count its additions.
+func (d *device) change(ctx context.Context, how service.Method[string, []string], item string) (err error) {
+	for {
+		d.items, err = how.Call(ctx, d.c, customer, item)
+		if !errors.Is(err, client.ErrUnknown) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
 // awaitItems waits until a device sees the given items in the cart.
 func awaitItems(ctx context.Context, d *device, want ...string) error {
 	for !slices.Equal(d.items, want) {
 		time.Sleep(100 * time.Millisecond)
 		items, err := listItems.Call(ctx, d.c, customer, struct{}{})
+		if errors.Is(err, client.ErrUnknown) && ctx.Err() == nil {
+			continue
+		}
 		if err != nil {
 			return fmt.Errorf("the %s still sees %v: %w", d.name, d.items, err)
 		}

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/client"
 )
 
 func TestCart(t *testing.T) {
@@ -43,7 +42,7 @@ func TestCart(t *testing.T) {
 		for i, name := range []string{"m1", "m2", "m3", "m4"} {
 			all.Go(func() {
 				var err error
-				receipts[i], err = placeOrder.Call(ctx, cluster.Member(name).Client(), "ben/checkout-1", []string{name}, client.Deliver(client.ExactlyOnce))
+				receipts[i], err = placeOrder.Call(ctx, cluster.Member(name).Client(), "ben/checkout-1", []string{name})
 				if err != nil {
 					t.Error(err)
 				}

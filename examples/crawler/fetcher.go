@@ -69,8 +69,8 @@ func (f *fetcher) start(ctx context.Context, c *client.Client) (stop func()) {
 func (f *fetcher) work(ctx context.Context, c *client.Client, origin string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	// If an answer is lost, the client sends the call again. With ExactlyOnce, it then gets the same lease, and not nil.
-	l, err := claim.Call(ctx, c, origin, struct{}{}, client.Deliver(client.ExactlyOnce))
+	// If an answer is lost, the client sends the call again. It then gets the same lease, and not nil.
+	l, err := claim.Call(ctx, c, origin, struct{}{})
 	if err != nil || l == nil {
 		return err
 	}

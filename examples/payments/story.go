@@ -14,9 +14,6 @@ import (
 // deposit is what each of the two accounts begins with.
 const deposit = 100
 
-// once keeps the retry of a call from sending a second message.
-var once = client.Deliver(client.ExactlyOnce)
-
 func startCluster(ctx context.Context, dir string) (*devcluster.Cluster, error) {
 	return devcluster.Start(ctx, devcluster.Config{Dir: dir, Members: devcluster.Alike(3, accounts)})
 }
@@ -29,8 +26,8 @@ func play(ctx context.Context, cluster *devcluster.Cluster, out io.Writer) error
 		do   func() error
 	}{
 		{"Alice and Bob open accounts.", func() error {
-			_, errAlice := open.Call(ctx, c, "alice", deposit, once)
-			_, errBob := open.Call(ctx, c, "bob", deposit, once)
+			_, errAlice := open.Call(ctx, c, "alice", deposit)
+			_, errBob := open.Call(ctx, c, "bob", deposit)
 			return errors.Join(errAlice, errBob)
 		}},
 		{"Alice pays Bob 10 times 3, while Bob pays her 10 times 1.", func() error { return payEachOther(ctx, c) }},
@@ -41,7 +38,7 @@ func play(ctx context.Context, cluster *devcluster.Cluster, out io.Writer) error
 			return errors.Join(err, <-stopped)
 		}},
 		{"Alice pays 50 to Carol, who has no account. The money comes back.", func() error {
-			_, err := pay.Call(ctx, c, "alice", payment{"carol", 50}, once)
+			_, err := pay.Call(ctx, c, "alice", payment{"carol", 50})
 			return err
 		}},
 	}
@@ -62,7 +59,7 @@ func payEachOther(ctx context.Context, c *client.Client) (err error) {
 	const rounds = 10
 	outcomes := make(chan error)
 	send := func(from string, p payment) {
-		_, err := pay.Call(ctx, c, from, p, once)
+		_, err := pay.Call(ctx, c, from, p)
 		outcomes <- err
 	}
 	for range rounds {

@@ -29,7 +29,7 @@ func newSite(member string, c *client.Client) http.Handler {
 		_ = page.Execute(w, map[string]any{"Member": member, "Choices": choices}) // the browser may be gone
 	})
 	mux.HandleFunc("POST /votes/{choice}", func(w http.ResponseWriter, r *http.Request) {
-		switch _, err := vote.Call(r.Context(), c, lunch, r.PathValue("choice"), client.Deliver(client.ExactlyOnce)); {
+		switch _, err := vote.Call(r.Context(), c, lunch, r.PathValue("choice")); {
 		case errors.Is(err, errNoChoice):
 			http.Error(w, err.Error(), http.StatusNotFound)
 		case err != nil:

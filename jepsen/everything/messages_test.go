@@ -20,7 +20,7 @@ const undeliverable = "undeliverable"
 
 func (l letters) send(ctx context.Context, from, to string, texts ...string) error {
 	mail := map[string]any{"To": to, "Texts": texts}
-	_, err := service.NewMethod[map[string]any, int](l.name(), "send").Call(ctx, l.w.app, from, mail, once)
+	_, err := service.NewMethod[map[string]any, int](l.name(), "send").Call(ctx, l.w.app, from, mail)
 	return err
 }
 

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/service"
 )
@@ -28,7 +30,7 @@ var keptAccounts = []string{kept, "a", "b", "c", "d", "e"}
 func useAccounts(p *place) usage { return accounts{p} }
 
 func (a accounts) call(ctx context.Context, key, method string, amount int) (int, error) {
-	return service.NewMethod[int, int](a.name(), method).Call(ctx, a.w.app, key, amount, once)
+	return service.NewMethod[int, int](a.name(), method).Call(ctx, a.w.app, key, amount)
 }
 
 // stored reads an entity's state without calling the entity, because a call might mend its timers.
@@ -99,8 +101,14 @@ type carts struct{ *place }
 
 func useCarts(p *place) usage { return carts{p} }
 
+// add repeats a call whose outcome is unknown, which the client does not do for a merging entity.
 func (c carts) add(ctx context.Context, key string, items ...string) ([]string, error) {
-	return service.NewMethod[[]string, []string](c.name(), "add").Call(ctx, c.w.app, key, items)
+	for {
+		all, err := service.NewMethod[[]string, []string](c.name(), "add").Call(ctx, c.w.app, key, items)
+		if !errors.Is(err, client.ErrUnknown) || !clock.Sleep(ctx, askEvery) {
+			return all, err
+		}
+	}
 }
 
 func (c carts) store(ctx context.Context) error {

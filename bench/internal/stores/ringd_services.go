@@ -144,7 +144,7 @@ func (c *RingdCluster) Counters() []Counters {
 		name, durability string, method service.Method[int64, int64], prefix string, opts ...client.WriteOption,
 	) Counters {
 		return Counters{
-			Name: name, Durability: durability, Pids: c.Pids(), MayRepeat: len(opts) == 0,
+			Name: name, Durability: durability, Pids: c.Pids(), MayRepeat: len(opts) > 0,
 			Call: func(ctx context.Context, key string) error {
 				_, err := method.Call(ctx, c.Client, prefix+key, 1, opts...)
 				return err
@@ -155,7 +155,8 @@ func (c *RingdCluster) Counters() []Counters {
 		}
 	}
 	stored := of(RingdAtLeastOnce,
-		"two of three members have synced the new count; the write is conditional, so a second copy of the entity can't overwrite it", addStrict, "a")
+		"two of three members have synced the new count; the write is conditional, so a second copy of the entity can't overwrite it",
+		addStrict, "a", client.Deliver(client.AtLeastOnce))
 	// The read-only calls go to entities that have a state.
 	reading := stored
 	reading.Name = RingdReadOnly
@@ -165,7 +166,7 @@ func (c *RingdCluster) Counters() []Counters {
 	return []Counters{
 		stored,
 		of(RingdExactlyOnce, "as at least once, and the same write has the call's id and answer",
-			addStrict, "e", client.Deliver(client.ExactlyOnce)),
+			addStrict, "e"),
 		reading,
 		of(RingdInMemory, "nothing is stored", addInMemory, "m"),
 	}

@@ -22,15 +22,15 @@ type callsWorkload struct {
 }
 
 var (
-	allDeliveries     = []string{byDefault, byAtMostOnce, byExactlyOnce}
-	mergingDeliveries = []string{byDefault, byAtMostOnce}
+	allDeliveries     = []string{byDefault, byAtLeastOnce, byAtMostOnce, byExactlyOnce}
+	mergingDeliveries = []string{byDefault, byAtLeastOnce, byAtMostOnce}
 
 	calledServices = []stepTarget{
-		{name: "strict", steps: 4, deliveries: allDeliveries, mayRepeat: []string{byDefault}},
-		{name: "merging-quorum", steps: 4, deliveries: mergingDeliveries, mayRepeat: []string{byDefault}},
+		{name: "strict", steps: 4, deliveries: allDeliveries, mayRepeat: []string{byAtLeastOnce}},
+		{name: "merging-quorum", steps: 4, deliveries: mergingDeliveries},
 		// Without a majority, sloppy quorums let a removal miss an acknowledged addition.
-		{name: "merging", steps: 4, deliveries: mergingDeliveries, mayRepeat: []string{byDefault}, mayReorder: true},
-		{name: "in-memory", steps: 4, deliveries: allDeliveries, mayRepeat: []string{byDefault}, isInMemory: true},
+		{name: "merging", steps: 4, deliveries: mergingDeliveries, mayReorder: true},
+		{name: "in-memory", steps: 4, deliveries: allDeliveries, mayRepeat: []string{byAtLeastOnce}, isInMemory: true},
 	}
 )
 
@@ -49,7 +49,7 @@ const (
 func (*callsWorkload) Name() string { return "calls" }
 
 func (*callsWorkload) Property() string {
-	return "with each kind of service and each delivery, an earlier call never undoes a later one, and no call runs twice because it is slow"
+	return "a call takes effect once unless it asks for at least once, an earlier call never undoes a later one, and no call runs twice because it is slow"
 }
 
 func (*callsWorkload) needsServices() {}

@@ -185,7 +185,7 @@ func (w *entitiesWorkload) add(ctx context.Context, s *Session, kind string, a a
 		op.Level = withTimer
 	}
 	body, _ := json.Marshal(a) // a text and a number can always be encoded
-	return w.call(ctx, s, op, "add", body, takeCount, client.Deliver(client.ExactlyOnce), client.WithRequestID(a.id))
+	return w.call(ctx, s, op, "add", body, takeCount, client.WithRequestID(a.id))
 }
 
 func takeCount(op *history.Op, result []byte) error { return json.Unmarshal(result, &op.Version) }

@@ -95,8 +95,7 @@ func (w *paymentsWorkload) pay(ctx context.Context, s *Session, from, to string)
 	for op.Attempts < paymentAttempts {
 		op.Attempts++
 		one, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.Timeout)
-		number, err := w.client.Service("accounts").Call(one, from, "pay", body,
-			client.Deliver(client.ExactlyOnce), client.WithRequestID(id))
+		number, err := w.client.Service("accounts").Call(one, from, "pay", body, client.WithRequestID(id))
 		cancel()
 		s.recordFailure(&op, err)
 		if err == nil {

@@ -13,12 +13,15 @@ import (
 
 // The deliveries of steps, as HTTP and ringctl name them. The default is never named in a request.
 const (
-	byDefault     = "at-least-once"
+	byDefault     = "default"
+	byAtLeastOnce = "at-least-once"
 	byAtMostOnce  = "at-most-once"
 	byExactlyOnce = "exactly-once"
 )
 
-var clientDeliveries = map[string]client.Delivery{byAtMostOnce: client.AtMostOnce, byExactlyOnce: client.ExactlyOnce}
+var clientDeliveries = map[string]client.Delivery{
+	byAtLeastOnce: client.AtLeastOnce, byAtMostOnce: client.AtMostOnce, byExactlyOnce: client.ExactlyOnce,
+}
 
 // The routes of steps.
 const (
@@ -40,7 +43,7 @@ func (r *stepRunner) sendHTTP(ctx context.Context, q stepRequest, method, path, 
 		return err
 	}
 	switch q.delivery {
-	case byAtMostOnce:
+	case byAtLeastOnce, byAtMostOnce:
 		request.URL.RawQuery = "delivery=" + q.delivery
 	case byExactlyOnce:
 		request.Header.Set("Idempotency-Key", fmt.Sprint("step ", q.n))
