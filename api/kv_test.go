@@ -100,8 +100,8 @@ func TestSiblingsInAnswers(t *testing.T) {
 		f.result.Object, f.result.Siblings = objectOf(expired, live), 2
 		wantMessage(t, ask(requestFor("get", "", "")).GetGet(), sealed+"found:true siblings{"+body+"}")
 		wantMessage(t, ask(requestFor("get", "", "head:true")).GetGet(), sealed+"found:true siblings{"+head+"}")
-		wantMessage(t, ask(requestFor("put", "", "return:RETURN_HEAD")).GetPut(), sealed+"sibling_count:1 siblings{"+head+"}")
-		wantMessage(t, ask(requestFor("put", "", idField+"return:RETURN_BODY")).GetPut(), sealed+"sibling_count:1 siblings{"+body+"}")
+		wantMessage(t, ask(requestFor("put", "", "return:RETURN_HEAD")).GetPut(), sealed+"sibling_count:2 siblings{"+head+"}")
+		wantMessage(t, ask(requestFor("put", "", idField+"return:RETURN_BODY")).GetPut(), sealed+"sibling_count:2 siblings{"+body+"}")
 		f.wantCalls(replica.Write{Key: plainKey, Request: requestID, Return: replica.ReturnBody})
 
 		for _, f.result.Object = range []causal.Object{{}, objectOf(deleted), objectOf(expired)} {
@@ -179,8 +179,8 @@ func TestRequestLimits(t *testing.T) {
 			limit         int
 			unit          string // is repeated to fill in the format; if it is empty, the number is filled in
 		}{
-			{"key", `get{key{bucket:"b" key:%q}}`, 3, "x"},
-			{"bucket", `get{key{bucket:%q key:"k"}}`, 3, "x"},
+			{"key", `update{key{bucket_type:"set" bucket:"b" key:%q} changes{add:"a"}}`, 3, "x"},
+			{"bucket", `update{key{bucket_type:"set" bucket:%q key:"k"} changes{add:"a"}}`, 3, "x"},
 			{"bucket_type", requestFor("get", "%s", ""), replica.MaxTypeNameBytes, "x"},
 			{"r", requestFor("get", "", "r{number:%s}"), 1 << 16, ""},
 			{"value", requestFor("put", "", "value:%q"), 5, "x"},
@@ -193,10 +193,9 @@ func TestRequestLimits(t *testing.T) {
 			{"expiry_unix_ms", requestFor("put", "", "expiry_unix_ms:%s"), 253402300799999, ""},
 			{"changes", requestFor("update", "set", "%s"), 4, `changes{add:"a"}`},
 			{"changes", requestFor("update", "set", "changes{add:%q}"), 3, "x"},
-			{"changes", requestFor("update", "set", "changes{remove:%q}"), 3, "x"},
 			{"changes", requestFor("update", "register", "changes{assign:%q}"), 5, "x"},
 			{"changes", requestFor("update", "counter", "changes{increment:-%s}"), crdt.DeltaMax, ""},
-			{"fields", requestFor("fetch", "map", "fields{kind:DATA_KIND_SET name:%q}"), 3, "x"},
+			{"fields", requestFor("update", "map", `changes{fields{kind:DATA_KIND_SET name:%q} add:"a"}`), 3, "x"},
 			{"fields", requestFor("fetch", "map", "%s"), fieldsMax, `fields{kind:DATA_KIND_MAP name:"m"}`},
 			{"limit", requestFor("fetch", "set", "limit:%s"), fetchMax, ""},
 		} {
@@ -208,6 +207,40 @@ func TestRequestLimits(t *testing.T) {
 			}
 			equal(t, with(c.limit), f.ask(with(c.limit)).GetError(), nil)
 			f.wantInvalid(c.field, with(c.limit+1))
+		}
+	})
+}
+
+// A put may exceed key_bytes_max only if a read finds that the key has a value.
+func TestPutOfALongKey(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		f.state.Settings.KeyBytesMax = 3
+		for field, r := range map[string]string{"key": `put{key{bucket:"b" key:"long"}}`, "bucket": `put{key{bucket:"long" key:"k"}}`} {
+			f.result.Object = causal.Object{}
+			equal(t, "the field of the refusal", f.ask(r).GetError().GetField(), field)
+			equal(t, "the calls", len(f.calls), 1)
+			f.result.Object = objectOf(causal.Sibling{})
+			equal(t, "the error of a stored key", f.ask(r).GetError(), nil)
+		}
+		f.result.Object = causal.Object{}
+		equal(t, "the error at the limit", f.ask(`put{key{bucket:"bbb" key:"kkk"}}`).GetError(), nil)
+	})
+}
+
+// Only a strict key takes a context as a condition.
+func TestContextAsCondition(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		for _, isStrict := range []bool{false, true} {
+			f.setType("t", func(b *replica.BucketType) { b.Linearizable = isStrict })
+			key := plainKey
+			key.Type = "t"
+			for _, kind := range []string{"put", "delete"} {
+				f.ask(requestFor(kind, "t", f.sealed(key, storedContext)))
+				equal(t, kind+" with a context", f.calls[0].(replica.Write).IfMatch, isStrict)
+				f.ask(requestFor(kind, "t", ""))
+				w := f.calls[0].(replica.Write)
+				equal(t, kind+" without a context", w.HasCondition(), false)
+			}
 		}
 	})
 }
