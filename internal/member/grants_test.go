@@ -75,10 +75,13 @@ func (s securedMember) testWriteOnly(t *testing.T) {
 	} {
 		refusedWith(t, err, codes.PermissionDenied, `no grant to read bucket "inbox"`)
 	}
-	for conn, want := range map[*grpc.ClientConn]uint32{conn: 0, s.admin: 1} {
-		put, err := ringdv1.NewKVClient(conn).Put(ctx, &ringdv1.PutRequest{Key: key})
+	for _, c := range []struct {
+		conn *grpc.ClientConn
+		want uint32
+	}{{s.admin, 1}, {conn, 0}} {
+		put, err := ringdv1.NewKVClient(c.conn).Put(ctx, &ringdv1.PutRequest{Key: key})
 		must(t, err)
-		equal(t, "the count of siblings", put.SiblingCount, want)
+		equal(t, "the count of siblings", put.SiblingCount, c.want)
 	}
 }
 
