@@ -93,6 +93,7 @@ nav:
       - Rules of backups: docs/backup-reference.md
       - Rules of sites: docs/sites-reference.md
       - Releases: docs/upgrading-reference.md
+      - Changelog: CHANGELOG.md
   - Internals:
       - Design: docs/design.md
       - Backlogs: docs/backlogs.md
