@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/service"
 )
@@ -135,11 +134,13 @@ func TestAnErrorWithoutACodeIsNoOtherError(t *testing.T) {
 	}
 }
 
-// idFrom returns a request id that was drawn at the given time.
-func idFrom(at time.Time) client.WriteOption {
+func idFrom(at time.Time) client.WriteOption { return client.WithRequestID(idAt(at)) }
+
+// idAt returns a request id that was drawn at the given time.
+func idAt(at time.Time) client.RequestID {
 	id := client.NewRequestID()
 	copy(id[:6], binary.BigEndian.AppendUint64(nil, uint64(at.UnixMilli()))[2:])
-	return client.WithRequestID(id)
+	return id
 }
 
 func TestExactlyOnce(t *testing.T) {
@@ -202,7 +203,7 @@ func TestADefaultCallWorksWithALargeResultAndAWrongClock(t *testing.T) {
 		key := newKey()
 		wantN(t, s.call(t, remote, key, script{Add: 1, Padding: 65 << 10}), 1)
 		for i, skew := range []time.Duration{time.Hour, -time.Hour} {
-			id := client.RequestID(causal.NewRequestID(time.Now().Add(skew), [10]byte{}))
+			id := idAt(time.Now().Add(skew))
 			if r, err := s.do.Call(patient(t), remote, key, script{Add: 1}, client.WithNewRequestID(id)); err != nil || r.N != 2+i {
 				t.Errorf("%s, with a clock that is off by %v: the call gets %d, %v", s.Name(), skew, r.N, err)
 			}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/devcluster"
 	"github.com/ringd/ringd/service"
@@ -50,6 +49,6 @@ func TestARetryThatCrossesTheUpgradeKeepsTheIDOfItsHandler(t *testing.T) {
 	if after := sharesID(begun); before != entities || after != entities {
 		t.Errorf("%d handlers get the call's id before the upgrade, and %d after it", before, after)
 	}
-	later := client.RequestID(causal.NewRequestID(time.Now().Add(time.Hour), [10]byte{}))
+	later := idAt(time.Now().Add(time.Hour))
 	patiently.Until(t, "later calls give each handler its own id", func() bool { return sharesID(later) == 0 })
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/service"
 )
@@ -105,7 +104,7 @@ func useCarts(p *place) usage { return carts{p} }
 func (c carts) add(ctx context.Context, key string, items ...string) ([]string, error) {
 	for {
 		all, err := service.NewMethod[[]string, []string](c.name(), "add").Call(ctx, c.w.app, key, items)
-		if !errors.Is(err, client.ErrUnknown) || !clock.Sleep(ctx, askEvery) {
+		if !errors.Is(err, client.ErrUnknown) || ctx.Err() != nil {
 			return all, err
 		}
 	}
