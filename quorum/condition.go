@@ -100,7 +100,7 @@ func (p *Put) checkCondition(now time.Time, o causal.Object) *replica.Error {
 		}
 	}
 	hasExpired := o.WithoutTombstones().HasExpired(p.view.timeReached(now)) && !w.IsSweep() && p.view.marksAbsent()
-	if err := checkStored(w, o, p.view.shown(o, now), hasExpired); err != nil {
+	if err := CheckCondition(w, o, p.view.shown(o, now), hasExpired); err != nil {
 		return err
 	}
 	if w.IfAbsent {
@@ -113,10 +113,10 @@ func (p *Put) checkCondition(now time.Time, o causal.Object) *replica.Error {
 	return nil
 }
 
-// checkStored returns an error if the condition of w does not hold for o, the stored object of
+// CheckCondition returns an error if the condition of w does not hold for o, the stored object of
 // an eventually consistent key. The argument shown is o as a client would see it, and hasExpired is
 // true if the values of o count as expired.
-func checkStored(w *replica.Write, o, shown causal.Object, hasExpired bool) *replica.Error {
+func CheckCondition(w *replica.Write, o, shown causal.Object, hasExpired bool) *replica.Error {
 	if w.IfAbsent && shown.Live() {
 		return replica.Errorf(replica.KindPrecondition, "if_absent: the key already has a value")
 	}
