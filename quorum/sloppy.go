@@ -17,22 +17,45 @@ import (
 //
 // An owner is out of service if
 //   - there is no connection to it,
-//   - it answers no pings or its disk hangs, as the failure detector sees it, or
-//   - it answers that it is starting or stopping, has lost its data, or has a failing disk.
+//   - it answers no pings or its disk hangs, as the failure detector sees it,
+//   - it answers that it is starting or stopping, has lost its data, or has a failing disk, or
+//   - it refuses requests because of a move, and that move waits for a member that is down.
 //
-// An owner that is slow, overloaded or full, or that is handing over its slot, is in service. The
-// request waits for it, follows the new ring, or fails.
+// An owner that is slow, overloaded or full, or whose move can go on, is in service. The request
+// waits for it, follows the new ring, or fails.
 
 // standInsMax returns how many members of a sloppy quorum may be others than owners in service.
 func standInsMax(quorum, inService int) int { return max(quorum-inService, 0) }
 
-// isOutOfService reports whether an owner's refusal says that the owner is out of service.
-func isOutOfService(refusal *replica.Error) bool {
+// isOutOfService reports whether the refusal of the given owner shows it to be out of service.
+func (v *View) isOutOfService(owner ring.MemberID, refusal *replica.Error) bool {
 	switch refusal.Kind {
 	case replica.KindUnavailable, replica.KindStorage, replica.KindCorrupt:
 		return true
+	case replica.KindNotOwner:
+		return v.hasStalledMove(owner)
 	}
 	return false
+}
+
+// hasStalledMove reports whether the owner takes part in a move that waits for a member that is down.
+// A fenced owner serves nothing until the new owner has all its data. An owner whose slot is being
+// rebuilt takes no writes until the other owners know of that.
+func (v *View) hasStalledMove(owner ring.MemberID) bool {
+	if v.clusterState == nil {
+		return false
+	}
+	moves := v.clusterState.Moves
+	i := slices.IndexFunc(moves, func(m replica.Move) bool { return m.Partition == v.Partition })
+	if i < 0 {
+		return false
+	}
+	isDown := func(id ring.MemberID) bool { return id != v.Self && !v.peers.Up(id) }
+	active := moves[i]
+	if active.Rebuild {
+		return active.To == owner && slices.ContainsFunc(v.clusterState.Ring.Owners(v.Partition), isDown)
+	}
+	return active.From == owner && isDown(active.To)
 }
 
 // silentAfter is how long an owner may leave a request and pings unanswered before it is out of

@@ -117,7 +117,7 @@ func (w *ownerWrite) Step(now time.Time, e replica.Event) Effects {
 	others.Owners = slices.DeleteFunc(slices.Clone(others.Owners), func(c Candidate) bool {
 		return c.ID == others.Self
 	})
-	if !isOutOfService(fx.Result.Err) {
+	if !others.isOutOfService(others.Self, fx.Result.Err) {
 		others.Fallbacks = nil
 	}
 	w.forward = NewForward(others, w.put.write)
