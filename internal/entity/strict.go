@@ -205,7 +205,7 @@ func (e *entity) withUnknownFields(r entityRecord, before, after []byte) (entity
 	state, err := jsonscan.KeepUnknown(r.State, before, after, e.state)
 	if err != nil {
 		return r, permanentErrorf("the stored state has fields that the Go type of service %q lacks at this member, and they would be lost: %v. "+
-			"Deploy the code that has the fields. To drop a field, declare it with the tag `json:\"-\"`", e.runner.def.Name, err)
+			"Deploy the code that has the fields. To drop a field, declare it under its stored name, with the tag `json:\"-\"`", e.runner.def.Name, err)
 	}
 	return r.withState(state, after), nil
 }

@@ -100,7 +100,7 @@ func (k *fieldKeeper) splitFields(l *typeLayout, stored []byte) (known map[strin
 	known = make(map[string][]byte)
 	for _, m := range membersOf(stored) {
 		f, isKnown := l.fieldNamed([]byte(m.name))
-		isOmitted := slices.ContainsFunc(l.omitted, func(name string) bool { return strings.EqualFold(name, m.name) })
+		isOmitted := slices.ContainsFunc(l.omitted, func(name string) bool { return isSameName(name, m.name) })
 		switch {
 		case isKnown && known[f.name] != nil:
 			k.err = fmt.Errorf("two stored fields match the field %q, because encoding/json ignores case", f.name)
@@ -111,6 +111,14 @@ func (k *fieldKeeper) splitFields(l *typeLayout, stored []byte) (known map[strin
 		}
 	}
 	return known, unknown
+}
+
+var wordSeparators = strings.NewReplacer("_", "", "-", "")
+
+// isSameName reports whether a Go name, such as PaidAt, stands for a stored one, such as paid_at. The tag
+// `json:"-"` has replaced the tag that gave the stored name.
+func isSameName(goName, stored string) bool {
+	return strings.EqualFold(wordSeparators.Replace(goName), wordSeparators.Replace(stored))
 }
 
 func (k *fieldKeeper) mapValue(element *typeLayout, stored, before, after []byte) []byte {

@@ -36,6 +36,7 @@ type keptState struct {
 	Any     any                 `json:",omitempty"`
 	At      time.Time           `json:",omitzero"`
 	Retired struct{}            `json:"-"`
+	PaidAt  time.Time           `json:"-"` // its tag was "paid_at"
 }
 
 func TestKeepUnknown(t *testing.T) {
@@ -50,6 +51,7 @@ func TestKeepUnknown(t *testing.T) {
 		"another case":       {`{"NAME":"a"}`, func(s *keptState) { s.Name = "" }, `{}`},
 		"two cases":          {`{"Name":"a","NAME":"b"}`, func(*keptState) {}, "ignores case"},
 		"a retired field":    {`{"retired":1,"x":1}`, func(*keptState) {}, `{"x":1}`},
+		"a retired tag":      {`{"paid_at":1,"paid-at":1,"x":1}`, func(*keptState) {}, `{"x":1}`},
 		"a nested struct":    {`{"Inline":{"n":1,"x":1}}`, func(s *keptState) { s.Inline.N = 2 }, `{"Inline":{"n":2,"x":1}}`},
 		"an omitted struct":  {`{"Inline":{"n":1,"x":1}}`, func(s *keptState) { s.Inline.N = 0 }, `{"Inline":{"x":1}}`},
 		"a cleared pointer":  {`{"Pointer":{"n":1,"x":1}}`, func(s *keptState) { s.Pointer = nil }, `{}`},
