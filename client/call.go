@@ -51,7 +51,7 @@ func (e *CallError) Is(target error) bool {
 // that changes nothing costs no write, unless it is repeated.
 //
 // Some calls can't be recognised when they are sent again: those of a service whose states merge, and
-// those from a client whose clock is minutes off. The client sends them only once. With
+// those from a client whose clock is too far off. The client sends them only once. With
 // [WithRequestID], or [Deliver] and [ExactlyOnce], they fail instead.
 //
 // An [AtLeastOnce] call may take effect twice. An [AtMostOnce] call also waits for its result, but is
@@ -89,8 +89,11 @@ type serviceKey struct{ name, bucketType string }
 
 // isRefusedAsExactlyOnce reports whether err says that the call has had no effect, and can't be exactly once.
 func (op *callOp) isRefusedAsExactlyOnce(err *Error) bool {
-	if err.Code == CodeInvalid {
+	switch err.Code {
+	case CodeInvalid:
 		return err.Field == "delivery" || err.Field == "request_id"
+	case CodeOverloaded: // the entity has no room for another id from a clock that is ahead
+		return err.Field == "request_id"
 	}
 	isStored := op.key.bucketType != "" // a state in memory keeps the changes of the refused run
 	return isStored && err.Code == CodeInternal && !op.repeated && knownerror.LargeResult.Matches(err.Field, err.Message)

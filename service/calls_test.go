@@ -211,6 +211,19 @@ func TestADefaultCallWorksWithALargeResultAndAWrongClock(t *testing.T) {
 	}
 }
 
+// An entity remembers only 250 calls whose ids are in the future.
+func TestDefaultCallsWorkFromAClockThatIsSecondsAhead(t *testing.T) {
+	key := newKey()
+	for i := range 260 {
+		soon, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		r, err := caches.do.Call(soon, remote, key, script{Add: 1}, client.WithNewRequestID(idAt(time.Now().Add(55*time.Second))))
+		cancel()
+		if err != nil || r.N != i+1 {
+			t.Fatalf("call %d gets %d, %v", i, r.N, err)
+		}
+	}
+}
+
 func TestDeleteRemovesTheStateAndTheTimers(t *testing.T) {
 	key := newKey()
 	accounts.call(t, remote, key, script{Add: 3, Timers: map[string]time.Duration{"broken": time.Hour}})

@@ -201,6 +201,7 @@ func (o dedupLog) find(request causal.RequestID, now int64, k retention) (none r
 	case inFuture >= futureCallsMax:
 		full := replica.Errorf(replica.KindOverloaded,
 			"the entity remembers %d calls whose ids have a time in the future, which is the limit: correct the caller's clock", inFuture)
+		full.Field = "request_id"
 		full.RetryAfter = time.Duration(idTime-now) * time.Millisecond
 		return none, false, full
 	}
