@@ -74,7 +74,25 @@ func (o dedupLog) trimmed(now int64, k retention) dedupLog {
 	if len(o.Calls)+len(o.Spent) == 0 {
 		return o
 	}
-	t := logTrimmer{log: o, calls: make([]trimmedCall, 0, o.count())}
+	t := newLogTrimmer(o)
+	if k.dropsSuperseded {
+		t.dropSuperseded()
+	}
+	t.dropExpired(now, k)
+	t.limitIDs()
+	t.limitAnswers(onceBytesMax)
+	return t.result()
+}
+
+// withAnswersUpTo returns the log without its oldest answers, so that the others take at most the given bytes.
+func (o dedupLog) withAnswersUpTo(bytesMax int) dedupLog {
+	t := newLogTrimmer(o)
+	t.limitAnswers(bytesMax)
+	return t.result()
+}
+
+func newLogTrimmer(o dedupLog) *logTrimmer {
+	t := &logTrimmer{log: o, calls: make([]trimmedCall, 0, o.count())}
 	for c := range o.entries {
 		class := classOf(c.request)
 		t.calls = append(t.calls, trimmedCall{
@@ -83,13 +101,7 @@ func (o dedupLog) trimmed(now int64, k retention) dedupLog {
 		t.ids[class]++
 		t.bytes[class] += len(c.encoded)
 	}
-	if k.dropsSuperseded {
-		t.dropSuperseded()
-	}
-	t.dropExpired(now, k)
-	t.limitIDs()
-	t.limitAnswers()
-	return t.result()
+	return t
 }
 
 // logTrimmer removes calls from a dedupLog, and keeps its invariants.
@@ -180,8 +192,8 @@ func (t *logTrimmer) limitIDs() {
 }
 
 // limitAnswers drops the oldest answers, and keeps their ids.
-func (t *logTrimmer) limitAnswers() {
-	for t.bytes.total() > onceBytesMax {
+func (t *logTrimmer) limitAnswers(bytesMax int) {
+	for t.bytes.total() > bytesMax {
 		class := t.bytes.largest()
 		i := slices.IndexFunc(t.calls, func(c trimmedCall) bool { return c.encoded != nil && c.class == class })
 		t.dropAnswer(&t.calls[i])

@@ -85,3 +85,24 @@ func TestAFirstAttemptFromAWrongClockIsRefusedDefinitely(t *testing.T) {
 		w.is(w.send(0, first), kind(replica.KindInvalid))
 	})
 }
+
+func TestRememberedAnswersMakeRoomForTheState(t *testing.T) {
+	answer, note := strings.Repeat("a", storeValueMax/8), strings.Repeat("n", storeValueMax/2)
+	inWorld(t, func(w *world) {
+		w.services[0].Methods["do"] = func(ctx context.Context, e any, script []byte) ([]byte, error) {
+			return []byte(answer), e.(*scripted).run(ctx, string(script))
+		}
+		w.start(0)
+		w.start(1)
+		var retries []replica.Call
+		notes := []string{note, "a", "b", "c", "d", "e"}
+		for _, n := range notes {
+			first, later := w.attempts("k", "note "+n)
+			w.is(w.send(0, first), answer)
+			retries = append(retries, later)
+		}
+		w.is(w.send(1, retries[0]), kind(replica.KindUnknown))
+		w.is(w.send(1, retries[len(retries)-1]), answer)
+		w.hasNotes("k", strings.Join(notes, " "))
+	})
+}

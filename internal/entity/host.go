@@ -63,6 +63,8 @@ type Router interface {
 	SupportsMessages() bool
 	// KeyBytesMax returns the cluster's setting key_bytes_max.
 	KeyBytesMax() int
+	// ValueBytesMax returns the cluster's setting value_bytes_max.
+	ValueBytesMax() int
 }
 
 // Host runs the services of one member. It is safe for concurrent use.

@@ -297,6 +297,11 @@ func (e *entity) store(ctx context.Context, next entityRecord) error {
 		return err
 	}
 	value, err := next.encode()
+	for err == nil && len(value) > r.host.router.ValueBytesMax() && len(next.Calls) > 0 {
+		// The state comes before the answers, which only a retry needs. The ids stay, so no call runs twice.
+		next.dedupLog = next.withAnswersUpTo(len(next.Calls) / 2)
+		value, err = next.encode()
+	}
 	if err != nil {
 		return permanentErrorf("the entity's record can't be encoded: %v", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -166,6 +167,16 @@ func (r *router) PartitionsHere(service string) (here []ring.PartitionID) {
 func (r *router) SupportsMessages() bool { return !r.w.hasOldMember.Load() }
 
 func (*router) KeyBytesMax() int { return storeKeyMax }
+
+func (r *router) ValueBytesMax() int {
+	most := storeValueMax
+	r.w.locked(func() {
+		if r.w.hasLargeValues {
+			most = math.MaxInt
+		}
+	})
+	return most
+}
 
 func (r *router) IsMirror(string) bool { return r.w.isMirror.Load() }
 

@@ -241,6 +241,9 @@ func (r *Router) SupportsMessages() bool { return r.config.Node.State().Has(stat
 // KeyBytesMax implements entity.Router.
 func (r *Router) KeyBytesMax() int { return r.config.Node.State().Settings.KeyBytesMax }
 
+// ValueBytesMax implements entity.Router.
+func (r *Router) ValueBytesMax() int { return r.config.Node.State().Settings.ValueBytesMax }
+
 // Call implements entity.Router.
 func (r *Router) Call(ctx context.Context, call replica.Call) (none replica.CallAnswer, err error) {
 	c, leave, err := r.config.Enter()
