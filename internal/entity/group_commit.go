@@ -90,6 +90,8 @@ func (e *entity) executeShared() {
 		}
 		if len(w.calls) == 0 {
 			w.since = clock.Now()
+			// A commit trims only the log that it stores. This one would grow for as long as calls wait.
+			next.dedupLog = next.trimmed(e.runner.host.earliest(), e.runner.retention())
 		}
 		w.calls = append(w.calls, call)
 		w.next = next

@@ -1,8 +1,11 @@
 package entity
 
 import (
+	"context"
+	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringd/ringd/replica"
@@ -126,5 +129,28 @@ func TestCallsThatComeAsASharedWriteEndsRunOnce(t *testing.T) {
 			})
 		}
 		callers.Wait()
+	})
+}
+
+// Each call copies the log, so a log that grows makes a busy entity ever slower.
+func TestTheLogStaysWithinItsLimitsWhileCallsWait(t *testing.T) {
+	answer := strings.Repeat("x", onceAnswerBytesMax)
+	inWorld(t, func(w *world) {
+		w.hasLargeValues = true
+		w.services[0].Methods["do"] = func(ctx context.Context, e any, script []byte) ([]byte, error) {
+			return []byte(answer), e.(*scripted).run(ctx, string(script))
+		}
+		w.start(0)
+		w.do("k", "note a", answer)
+		w.begin(0, "k", "sleep 10ms")
+		oldest := w.newCall("k", "once, sleep 10ms")
+		answered := make(chan string)
+		go func() { answered <- w.send(0, oldest) }()
+		synctest.Wait()
+		for range 2 * onceBytesMax / onceAnswerBytesMax {
+			w.begin(0, "k", "once, sleep 10ms")
+		}
+		w.is(<-answered, answer)
+		w.is(w.send(0, oldest), kind(replica.KindUnknown))
 	})
 }
