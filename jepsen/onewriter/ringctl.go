@@ -99,7 +99,7 @@ func (q *request) withTTL(args ...string) []string {
 
 func ringctlPut(ctx context.Context, q *request) error {
 	args := q.withTTL("put", q.name, q.key.name, q.value)
-	if !q.overwrite && q.context == nil {
+	if !q.overwrite && q.context == nil && !q.typ.kind.isStrict() {
 		args = append(args, "--overwrite=false")
 	}
 	return q.ctlWrite(ctx, args...)

@@ -95,6 +95,18 @@ func TestPutBesideOtherValues(t *testing.T) {
 	}
 }
 
+// A strict key has no siblings, so a put can't keep the promise of --overwrite=false to replace nothing.
+func TestPutWithoutOverwriteSparesAStrictKey(t *testing.T) {
+	s := startReal(t)
+	const strict = "--bucket-type=strict"
+	s.ok("bucket-type", "create", "strict", "--strict")
+	s.ok("put", "b", "k", "1", "--overwrite=false", "--if-absent", strict)
+	s.fails(exit.Usage, "--if-absent", "put", "b", "k", "2", "--overwrite=false", strict)
+	if got := s.ok("get", "b", "k", strict); got != "1" {
+		t.Errorf("the value is %q", got)
+	}
+}
+
 // TestReadChangeWriteOfANewKey: a key without a value is read, changed and written in the same way as one with
 // a value.
 func TestReadChangeWriteOfANewKey(t *testing.T) {

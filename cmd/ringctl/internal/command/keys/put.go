@@ -95,6 +95,11 @@ siblings as --return asked.`,
 			}
 			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 				b := c.BucketType(key.BucketType).Bucket(bucket)
+				if !overwrite && !namesReplaced {
+					if err := checkKeepsSiblings(ctx, b); err != nil {
+						return err
+					}
+				}
 				w, err := b.Put(ctx, k, value, options...)
 				if err != nil {
 					return withStrictAdvice(ctx, b, err, unknownPutAdvice)

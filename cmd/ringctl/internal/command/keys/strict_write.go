@@ -9,6 +9,17 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 )
 
+// checkKeepsSiblings refuses a put with --overwrite=false if b's bucket type is strict, because that put
+// would replace the key's value.
+func checkKeepsSiblings(ctx context.Context, b *client.Bucket) error {
+	isStrict, err := b.Strict(ctx)
+	if err != nil || !isStrict {
+		return err
+	}
+	return exit.New(exit.Usage, "use --if-absent to keep the key's value, or leave out --overwrite=false to replace it",
+		"bucket type %q is strict, so --overwrite=false can't add a sibling", b.Type())
+}
+
 // Hints shown when a write to a strict (linearizable) key may or may not have been applied.
 const (
 	unknownPutAdvice    = "read the key and see whether the value is your own: repeating the put could replace a newer value"
