@@ -185,3 +185,13 @@ func TestTopicsDoWithoutAnOlderMember(t *testing.T) {
 		t.Errorf("got %q, and the gap %v", m.Data, m.Gap)
 	}
 }
+
+// Otherwise a retry at another member would publish again.
+func TestACallThatOnlyPublishesIsRemembered(t *testing.T) {
+	key := newKey()
+	accounts.call(t, remote, key, script{Publish: true})
+	found, err := remote.BucketType("services").Bucket(accounts.Name()).Get(patient(t), key)
+	if err != nil || len(found.Siblings) != 1 {
+		t.Errorf("the entity has stored %v, %v", found.Siblings, err)
+	}
+}

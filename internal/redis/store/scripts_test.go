@@ -39,3 +39,21 @@ func TestOlderRunnersGetNoScriptsWithNewLibraries(t *testing.T) {
 		c.equal("other scripts go to the runner", c.do(gateway, "eval return~7 1 k") != "7", true)
 	})
 }
+
+// A namedCaller is a Caller that has logged in.
+type namedCaller struct {
+	Caller
+	name string
+}
+
+func (c namedCaller) User() string { return c.name }
+
+func TestAnotherUsersEvalDoesNotMakeALoadedScriptExpire(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		digest := script.Digest("return 1")
+		c.equal("SCRIPT LOAD", c.carryOutAs(namedCaller{c, "shop"}, 0, callOf("script load return~1")), digest)
+		c.equal("EVAL", c.carryOutAs(namedCaller{c, "reports"}, 0, callOf("eval return~1 0")), "1")
+		time.Sleep(2 * evalTTL)
+		c.expect("script exists "+digest, "1")
+	})
+}
