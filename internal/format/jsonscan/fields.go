@@ -13,8 +13,7 @@ import (
 // mixed the two. As in the decoder, the case of letters counts only for the keys of maps. Values
 // that decode themselves, such as a json.RawMessage, are not checked.
 //
-// It also returns an error if a struct's field with one of the names in notNull is null. That is allowed
-// beside a null in another field, because some encoders write null for every field that is not set.
+// It also returns an error if a struct's field with one of the names in notNull is null.
 func CheckFields(text []byte, target any, notNull ...string) error {
 	c := fieldChecker{rest: text, notNull: notNull}
 	return c.value(layoutOf(reflect.TypeOf(target)))
@@ -51,7 +50,6 @@ func (c *fieldChecker) array(element *typeLayout) error {
 
 func (c *fieldChecker) structFields(l *typeLayout) error {
 	seen := make([]string, 0, 16)
-	wrongNull, hasOtherNull := "", false
 	for c.next() {
 		f, isKnown := l.fieldNamed(c.name())
 		if isKnown {
@@ -60,18 +58,12 @@ func (c *fieldChecker) structFields(l *typeLayout) error {
 			}
 			seen = append(seen, f.name)
 		}
-		switch isNull := SkipSpace(c.rest)[0] == 'n'; {
-		case isNull && slices.Contains(c.notNull, f.name):
-			wrongNull = f.name
-		case isNull:
-			hasOtherNull = true
+		if SkipSpace(c.rest)[0] == 'n' && slices.Contains(c.notNull, f.name) {
+			return fmt.Errorf("has null in the field %q: give it a value, or leave it out", f.name)
 		}
 		if err := c.value(f.layout); err != nil {
 			return err
 		}
-	}
-	if wrongNull != "" && !hasOtherNull {
-		return fmt.Errorf("has null in the field %q: give it a value, or leave it out", wrongNull)
 	}
 	return nil
 }

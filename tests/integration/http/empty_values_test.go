@@ -59,10 +59,10 @@ func TestEmptyConditionsAndNullsChangeNothing(t *testing.T) {
 	send(t, "POST /v1/transactions",
 		`{"type":"strict","bucket":"`+name+`","conditions":null,"operations":[{"delete":{"key":"k"}}]}`).is(400, "conditions")
 	send(t, "POST /v1/types/maps/buckets/"+name+"/datatypes/k", `{"changes":[{"fields":null,"clear":true}]}`).is(400, "fields")
+	send(t, "POST "+bucket+"/batch/delete", `{"items":[{"key":"k","key_b64":null,"context":null}]}`).is(400, "context")
 	send(t, "GET "+key, "").isExactly(200, `{"n":1}`)
 
-	// A generated client may send null for every field that is not set.
-	send(t, "POST "+bucket+"/batch/delete", `{"items":[{"key":"k","key_b64":null,"context":null,"if_match":null}]}`).is(200)
+	send(t, "POST "+bucket+"/batch/delete", `{"items":[{"key":"k","key_b64":null}]}`).is(200)
 	send(t, "GET "+key, "").is(404)
 	send(t, "GET "+bucket+"/range?cursor=", "").is(200)
 }
