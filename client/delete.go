@@ -15,7 +15,7 @@ import (
 // context covers. Otherwise it first does a quorum read, and deletes the values that it finds. It
 // is not an error if the key has no value, unless the delete has the option [IfExists].
 //
-// With Replaces, a nil context is the same as omitting the option. The empty context that Get
+// With Replaces, a nil context is refused, because no read returns one. The empty context that Get
 // returns for a key that was never written deletes nothing.
 //
 // For a strict key, Replaces is a condition, like IfMatch.
@@ -114,12 +114,16 @@ func (b *Bucket) delete(key string, opts []DeleteOption) *deleteOp {
 	for _, o := range opts {
 		o.applyDelete(d)
 	}
+	if d.settings.hasOnlyContext() && d.settings.context == nil {
+		d.invalidErr = invalid("context", "is nil: pass the context of a read, or leave Replaces out to delete all values")
+	}
 	return d
 }
 
 // needsContextRead reports whether the client has to read the key's context before it sends d.
 func (b *Bucket) needsContextRead(d *deleteOp) bool {
-	return d.settings.context == nil && !d.settings.ifMatch && !b.c.typeState(b.bucketType).isStrict()
+	return d.settings.context == nil && !d.settings.ifMatch && d.invalidErr == nil &&
+		!b.c.typeState(b.bucketType).isStrict()
 }
 
 // coversNothing reports whether d carries an empty causal context, as read from a key without a

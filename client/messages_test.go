@@ -80,7 +80,9 @@ func TestWritesThatReadFirst(t *testing.T) {
 			is(t, write(client.W(1)), client.ErrDenied)
 		}
 		s.expect(strict, `get{}`)
-		is(t, errOf(b.Delete(ctx, "k", client.Sloppy(false), client.Replaces(nil))), nil)
+		is(t, errOf(b.Delete(ctx, "k", client.Sloppy(false))), nil)
+		is(t, errOf(b.Delete(ctx, "k", client.Replaces(nil))), client.ErrInvalid)
+		is(t, b.BatchDelete(ctx, []client.DeleteItem{{Key: "k"}}, client.Replaces(nil))[0].Err, client.ErrInvalid)
 		s.expect(look, `get{}`, `put{options{}}`, `put{}`)
 		is(t, errOf(b.Put(ctx, "k", nil, client.Overwrite())), nil)
 		for _, o := range []client.PutOption{client.IfAbsent(), client.IfMatch(nil), client.Replaces(client.Context("c"))} {

@@ -107,6 +107,7 @@ type (
 		w, pw, dw *ringdv1.Count
 		sloppy    *bool
 		context   Context
+		replaces  bool // set by Replaces, even if context is nil
 		ifMatch   bool
 		ifExists  bool // set together with ifMatch
 		id        RequestID
@@ -185,9 +186,11 @@ func Sloppy(on bool) SloppyOption { return SloppyOption(on) }
 // Replaces makes a write replace the values of the read that returned the causal context c. Without
 // this option, the new value becomes a sibling of the existing ones.
 //
-// For a strict key, Replaces is a condition, like [IfMatch]. A nil context is the same as omitting the
-// option. With last-write-wins, the newest write wins, whatever its context.
-func Replaces(c Context) WriteOption { return func(s *writeSettings) { s.context = c } }
+// For a strict key, Replaces is a condition, like [IfMatch]. In a put, a nil context is that of a key
+// without a value. With last-write-wins, the newest write wins, whatever its context.
+func Replaces(c Context) WriteOption {
+	return func(s *writeSettings) { s.context, s.replaces = c, true }
+}
 
 // Overwrite makes a put replace the key's current values, which the client first finds with a
 // quorum read. A value that is written between that read and the put remains as a sibling.

@@ -65,7 +65,7 @@ func (h *opHeader) setWrite(s *writeSettings) {
 }
 
 // hasOnlyContext reports whether the write has a context from [Replaces], and no condition.
-func (s *writeSettings) hasOnlyContext() bool { return s.context != nil && !s.ifMatch }
+func (s *writeSettings) hasOnlyContext() bool { return s.replaces && !s.ifMatch }
 
 // strictnessOnce learns whether a bucket's type is strict, for all writes of one call.
 type strictnessOnce struct {

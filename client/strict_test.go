@@ -288,8 +288,8 @@ func TestContextOfAStrictKeyIsSentAsACondition(t *testing.T) {
 			is(t, errOf(b.Delete(ctx, "k", replaces)), client.ErrPrecondition)
 			is(t, b.BatchDelete(ctx, []client.DeleteItem{{Key: "k"}}, replaces)[0].Err, client.ErrPrecondition)
 		}
-		s.expect("put{options{}}", "put{}")
-		is(t, errOf(b.Put(ctx, "k", nil, client.Replaces(nil))), nil)
+		s.expect("put{if_match:true options{}}", precondition)
+		is(t, errOf(b.Put(ctx, "k", nil, client.Replaces(nil))), client.ErrPrecondition)
 	})
 }
 

@@ -66,10 +66,13 @@ func (l *ledger) keepWriting(ctx context.Context, b *client.Bucket, writer int) 
 			ctx, cancel := context.WithTimeout(ctx, writeWithin)
 			defer cancel()
 			var w client.Written
-			if value == "" {
-				w, err = b.Delete(ctx, k.name, client.Replaces(k.context), client.Sloppy(false))
-			} else {
+			switch {
+			case value != "":
 				w, err = b.Put(ctx, k.name, []byte(value), client.Replaces(k.context), client.Sloppy(false))
+			case k.context == nil: // the last write has returned no context
+				w, err = b.Delete(ctx, k.name, client.Sloppy(false))
+			default:
+				w, err = b.Delete(ctx, k.name, client.Replaces(k.context), client.Sloppy(false))
 			}
 			k.context = w.Context
 			return err

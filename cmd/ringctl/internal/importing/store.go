@@ -88,7 +88,10 @@ func (d destination) storeValues(ctx context.Context, e lines.Entry, unsure clie
 			}
 		}
 		ids[id] = true
-		all := append(slices.Concat(d.config.Options, optionsOf(v, id)), client.Replaces(replaces))
+		all := slices.Concat(d.config.Options, optionsOf(v, id))
+		if replaces != nil {
+			all = append(all, client.Replaces(replaces))
+		}
 		if siblings, err = d.put(ctx, e.Key, v.Data, all); err != nil {
 			return 0, err
 		}

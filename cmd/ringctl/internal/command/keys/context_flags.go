@@ -44,7 +44,7 @@ func (f *contextFlags) option(cmd *cobra.Command) (client.WriteOption, error) {
 	if f.ifMatch {
 		return client.IfMatch(c), nil
 	}
-	return client.Replaces(append(client.Context{}, c...)), nil // never nil, because nil means no context
+	return client.Replaces(append(client.Context{}, c...)), nil // never nil, which a deletion refuses
 }
 
 // isEmptyAlone reports whether --context is empty, and given without --if-match.
