@@ -118,9 +118,7 @@ func badKeys(t *testing.T, kv ringdv1.KVClient) {
 	}{
 		"no key":              {nil, invalid("key")},
 		"empty key":           {keyIn("", "b", ""), invalid("key", keyBytesMax)},
-		"long key":            {keyIn("", "b", long), invalid("key", keyBytesMax)},
 		"empty bucket":        {keyIn("", "", "refused"), invalid("bucket", keyBytesMax)},
-		"long bucket":         {keyIn("", long, "refused"), invalid("bucket", keyBytesMax)},
 		"long bucket type":    {keyIn(long, "b", "refused"), invalid("bucket_type", 64)},
 		"unknown bucket type": {keyIn("none", "b", "refused"), refusal{code: codes.NotFound, field: "no_bucket_type", says: []string{`"none"`}}},
 	} {
@@ -131,6 +129,19 @@ func badKeys(t *testing.T, kv ringdv1.KVClient) {
 			c.want.check(t, err)
 			_, err = kv.Delete(within(t), &ringdv1.DeleteRequest{Key: c.key})
 			c.want.check(t, err)
+		})
+	}
+	// Such keys may have been stored under a higher limit, so only their creation is refused.
+	for field, key := range map[string]*ringdv1.Key{"key": keyIn("", "b", long), "bucket": keyIn("", long, "refused")} {
+		t.Run("long "+field, func(t *testing.T) {
+			_, err := kv.Put(within(t), &ringdv1.PutRequest{Key: key, Value: []byte("v")})
+			invalid(field, keyBytesMax).check(t, err)
+			if r, err := kv.Get(within(t), &ringdv1.GetRequest{Key: key}); err != nil || r.Found {
+				t.Errorf("a get: %v, %v", r, err)
+			}
+			if _, err := kv.Delete(within(t), &ringdv1.DeleteRequest{Key: key}); err != nil {
+				t.Errorf("a delete: %v", err)
+			}
 		})
 	}
 }
