@@ -86,6 +86,6 @@ func TestOutboxIsBoundedInBytes(t *testing.T) {
 		for i := range 5 {
 			fmt.Fprintf(&script, "send %d %s, ", i, strings.Repeat("x", mailbox.OutboxBytesMax/5))
 		}
-		w.do("a", script.String(), `failed: the outbox has no room for message "m" to s/4: the limit for all`)
+		w.do("a", script.String(), `failed: the outbox has no room for message "m" to key "4" of service "s": the limit for all`)
 	})
 }

@@ -225,7 +225,7 @@ func TestSendRefusesWhatCannotBeDelivered(t *testing.T) {
 		for i := range mailbox.OutboxMax + 1 {
 			fmt.Fprintf(&toMany, "send %d x, ", i)
 		}
-		w.do("a", toMany.String(), `failed: the outbox has no room for message "m" to s/1000: the limit for all`)
+		w.do("a", toMany.String(), `failed: the outbox has no room for message "m" to key "1000" of service "s": the limit for all`)
 		w.do("a", "send b "+strings.Repeat("x", mailbox.PerReceiverBytesMax), "failed: the outbox has no room")
 		w.do("a", "send "+strings.Repeat("k", storeKeyMax-wakeBytes+1)+" x", unsendable+"the receiver's key")
 		w.hasOldMember.Store(true)

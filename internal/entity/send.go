@@ -36,7 +36,7 @@ func (h *Handle) Send(service, key, name string, body []byte) error {
 	if err := mailbox.CheckRoom(m, h.undelivered, h.sent); err != nil {
 		return h.FailSend(&client.CallError{
 			Code:    OutboxFullCode,
-			Message: fmt.Sprintf("the outbox has no room for message %q to %v: %v", name, m.To, err),
+			Message: fmt.Sprintf("the outbox has no room for message %q to key %q of service %q: %v", name, m.To.Key, m.To.Service, err),
 		})
 	}
 	h.sent = append(h.sent, m)

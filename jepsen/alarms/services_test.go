@@ -32,10 +32,10 @@ func faultyHandlers(t *trial) {
 			wait.For(t.T, "the release", func(ctx context.Context) error { return call(ctx, "carol", "release") })
 		},
 		raises: []alarm{
-			{"handler_stuck", "m0", `hang does not return.*jobs "alice"`},
-			{"timers_late", "m0", `jobs "alice"`},
-			{"messages_late", "m0", `jobs "bob"`},
-			{"entity_failing", "m0", `jobs "bob"`},
+			{"handler_stuck", "m0", `hang does not return.*jobs key "alice"`},
+			{"timers_late", "m0", `jobs key "alice"`},
+			{"messages_late", "m0", `jobs key "bob"`},
+			{"entity_failing", "m0", `jobs key "bob"`},
 		},
 	})
 }

@@ -60,7 +60,7 @@ type logRecord struct {
 // NewBus returns a bus that writes its events to log. The caller has to call Close.
 func NewBus(log *slog.Logger) *Bus {
 	b := &Bus{unwritten: make(chan logRecord, unwrittenMax), closing: make(chan struct{})}
-	b.log = slog.New(handler{bus: b, next: log.Handler()})
+	b.log = slog.New(handler{bus: b, next: log.Handler(), keys: newKeyHider()})
 	b.mu.counts = make(map[*Kind]*kindCounts, len(declared))
 	for _, k := range declared {
 		b.mu.counts[k] = new(kindCounts)

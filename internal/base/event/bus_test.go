@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -54,6 +55,29 @@ func TestEventReachesLogStreamAndTally(t *testing.T) {
 	}
 	if all, _ := bus.Counts(); len(all) != 2 || all[event.MemberBack] != 1 || all[event.MemberLost] != 1 {
 		t.Errorf("tallies: %+v", all)
+	}
+}
+
+func TestLogHasNoKeyNames(t *testing.T) {
+	var log bytes.Buffer
+	bus := busTo(&log, slog.LevelDebug)
+	const name = "s3cret \"id\" \xff"
+	inText := fmt.Errorf("key %q in bucket %q is locked", name, "b")
+	event.SlowRequest.Report(bus.Logger(), slog.Group("", "key", name), "to_key", name, "error", inText)
+	event.MemberLost.Report(bus.Logger().With("key", name), "detail", `cut off at key "s3cr`, "to_key", "other")
+	bus.Close()
+	bus.Logger().Debug(inText.Error(), "error", inText)
+
+	if strings.Contains(log.String(), "s3cr") || strings.Count(log.String(), "is locked") != 3 {
+		t.Errorf("the log has %s", &log)
+	}
+	hashes := regexp.MustCompile(`#[0-9a-f]{12}\b`).FindAllString(log.String(), -1)
+	if len(hashes) != 8 || strings.Count(log.String(), hashes[0]) != 6 {
+		t.Errorf("one name should have one hash, and other names another: %s", &log)
+	}
+	events, _, _ := bus.Since(0)
+	if got := events[0].Field("error"); got != inText.Error() || !strings.HasPrefix(events[0].Field("key"), "s3cret") {
+		t.Errorf("the event has %q", events[0].Fields)
 	}
 }
 

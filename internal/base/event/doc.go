@@ -7,5 +7,9 @@
 // keeps it for the event stream, and writes it to the log in a separate goroutine. So reporting
 // never waits, even if nobody reads the log.
 //
+// The event stream has the names of keys, and the log only their hashes. So that the bus finds a name,
+// put it into a field called "key", or one that ends in "_key". In a text, such as that of an error,
+// write it as `key %q`.
+//
 // Lines at the debug level are not events. They go to the log directly.
 package event

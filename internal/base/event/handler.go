@@ -12,9 +12,11 @@ import (
 const valueRunesMax = 1200
 
 // handler is the slog.Handler of a bus. It passes events to the bus, and all other records straight to h.next.
+// It hides the names of keys from h.next.
 type handler struct {
 	bus  *Bus
 	next slog.Handler
+	keys keyHider
 	// fields are the attributes added with Logger.With. The handler adds them to each Event.
 	fields []Field
 }
@@ -28,7 +30,7 @@ func (h handler) Enabled(ctx context.Context, level slog.Level) bool {
 func (h handler) Handle(ctx context.Context, r slog.Record) error {
 	k := kindIn(ctx)
 	if k == nil {
-		return h.next.Handle(ctx, r)
+		return h.next.Handle(ctx, h.withoutKeys(r))
 	}
 	omitted, pass := h.bus.count(k, r.Time)
 	if !pass {
@@ -38,7 +40,7 @@ func (h handler) Handle(ctx context.Context, r slog.Record) error {
 	l := logRecord{record: slog.NewRecord(r.Time, r.Level, r.Message, r.PC)}
 	add := func(a slog.Attr) bool {
 		a = frozen(a)
-		l.record.AddAttrs(a)
+		l.record.AddAttrs(h.keys.hide(a))
 		e.Fields = appendFields(e.Fields, "", a)
 		return true
 	}
@@ -54,13 +56,26 @@ func (h handler) Handle(ctx context.Context, r slog.Record) error {
 	return nil
 }
 
+// withoutKeys returns a copy of a record that is not an event, without the names of keys.
+func (h handler) withoutKeys(r slog.Record) slog.Record {
+	hidden := slog.NewRecord(r.Time, r.Level, h.keys.hideInText(r.Message), r.PC)
+	r.Attrs(func(a slog.Attr) bool {
+		hidden.AddAttrs(h.keys.hide(frozen(a)))
+		return true
+	})
+	return hidden
+}
+
 // WithAttrs implements slog.Handler.
 func (h handler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	h.next = h.next.WithAttrs(attrs)
 	h.fields = slices.Clip(h.fields)
-	for _, a := range attrs {
-		h.fields = appendFields(h.fields, "", frozen(a))
+	hidden := make([]slog.Attr, len(attrs))
+	for i, a := range attrs {
+		a = frozen(a)
+		h.fields = appendFields(h.fields, "", a)
+		hidden[i] = h.keys.hide(a)
 	}
+	h.next = h.next.WithAttrs(hidden)
 	return h
 }
 

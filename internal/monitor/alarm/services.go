@@ -134,7 +134,7 @@ func entitiesWith(kind reading.ProblemKind) func(ruleInput) []finding {
 					causes = append(causes, p.Cause)
 				}
 				if p.Key != "" {
-					keys = append(keys, s.Service+" "+quoteKey(p.Key))
+					keys = append(keys, s.Service+" key "+quoteKey(p.Key))
 				}
 			}
 			services = append(services, fmt.Sprintf("%d in service %s (%s)", s.Count, s.Service, joinNames(causes)))

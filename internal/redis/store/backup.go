@@ -102,7 +102,7 @@ func explainMissing(id keyset.ID, err error) error {
 		return err
 	}
 	return replica.Errorf(replica.KindPrecondition,
-		"backing up %q in Redis database %d: a page of its data is missing. If the backup stalled for %v or the disks were full, run it again. Otherwise restore that key or {tag}, or delete it", id.Name, id.DB, keepFor)
+		"backing up key %q in Redis database %d: a page of its data is missing. If the backup stalled for %v or the disks were full, run it again. Otherwise restore that key or {tag}, or delete it", id.Name, id.DB, keepFor)
 }
 
 // keepPages pauses the keyset's garbage collection for keepFor. If full disks refuse that write, the
