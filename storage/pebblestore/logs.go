@@ -71,8 +71,8 @@ func (s *Store) EmptyLogs(ctx context.Context) error {
 	defer s.gate.Leave()
 	m := s.db.Metrics()
 	mayStall := m.MemTable.Count >= memtablesMax-1 || m.Levels[0].Sublevels >= sublevelsMax-memtablesMax
-	usage, err := s.wal.GetDiskUsage(s.wal.dir)
-	lacksSpace := err == nil && usage.AvailBytes < m.MemTable.Size+uint64(s.wal.reserve())
+	free, err := freeBytes(s.wal, s.wal.dir)
+	lacksSpace := err == nil && free < int64(m.MemTable.Size)+s.wal.reserve()
 	if mayStall || lacksSpace {
 		return nil
 	}
@@ -108,8 +108,8 @@ func (c *walFS) isShort() bool {
 	if c.isShrinking.Load() {
 		return true
 	}
-	usage, err := c.GetDiskUsage(c.dir)
-	return err == nil && int64(usage.AvailBytes) < lowSpaceFactor*c.reserve()
+	free, err := freeBytes(c, c.dir)
+	return err == nil && free < lowSpaceFactor*c.reserve()
 }
 
 // allocatedBytes returns the disk space allocated to the write-ahead logs. It ignores Stat errors,

@@ -63,12 +63,12 @@ func (s *Store) Reclaim(ctx context.Context, lower, upper []byte) error {
 // that is already below it could never get space back.
 func (s *Store) reclaimReserve() int64 {
 	const logBytes = 16 << 20
-	usage, err := s.wal.GetDiskUsage(s.wal.dir)
+	free, err := freeBytes(s.wal, s.wal.dir)
 	if err != nil {
 		return s.wal.reserve()
 	}
 	unflushedBytes := s.db.Metrics().WAL.Size
-	return int64(max(usage.AvailBytes/2, logBytes+unflushedBytes))
+	return max(free/2, logBytes+int64(unflushedBytes))
 }
 
 // errNoSpace says that a compaction was given up because it would have taken space that is kept for

@@ -34,6 +34,25 @@ func putAll(t *testing.T, s *Store) {
 	}
 }
 
+// A tmpfs without a size reports that it has no blocks, and none free.
+func TestCompactionOnADiskWithoutASize(t *testing.T) {
+	disk := vfs.NewMem()
+	disk.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: 0, AvailBytes: 0, UsedBytes: 1}) // MemFS takes all zeros for "unset"
+	o := roomOptions(t, disk)
+	o.ReserveBytes = func() int64 { return 1 << 20 }
+	s, err := Open(testDir, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for range 2 {
+		putAll(t, s)
+		if err := s.compact(t.Context(), storage.AllRange()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // TestDeletionsMakeRoom deletes value by value on a disk with less room than the values take, and
 // writes nothing more: their room comes back.
 func TestDeletionsMakeRoom(t *testing.T) {

@@ -155,12 +155,12 @@ func (t *tableFS) reserveBytes() int64 {
 
 // checkSpace returns an error if less than the reserve is free.
 func (t *tableFS) checkSpace(name string, reserve int64) error {
-	usage, err := t.GetDiskUsage(t.PathDir(name))
-	if err != nil || int64(usage.AvailBytes) >= reserve {
+	free, err := freeBytes(t, t.PathDir(name))
+	if err != nil || free >= reserve {
 		return nil // if the free space is unknown, the reserve is not enforced
 	}
 	return fmt.Errorf("only %d MiB are free, and compactions must leave %d MiB free: %w",
-		usage.AvailBytes>>20, reserve>>20, syscall.ENOSPC)
+		free>>20, reserve>>20, syscall.ENOSPC)
 }
 
 // tableOutputFile is a table or a blob file that is being written.

@@ -6,17 +6,16 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"math"
 	"os"
 	"path/filepath"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage/pebblestore"
 	"github.com/ringd/ringd/vnode"
 )
 
@@ -64,9 +63,9 @@ func (d *diskMonitor) watch(ctx context.Context, reserve func() int64, notify fu
 
 // check reads the free space. It returns which writes are now allowed, and whether that has changed.
 func (d *diskMonitor) check(reserve int64) (vnode.RoomLevel, bool) {
-	free, err := freeBytes(d.path)
+	free, err := pebblestore.FreeBytes(d.path)
 	if err != nil {
-		event.DiskSpaceUnknown.Report(d.log, "error", err)
+		event.DiskSpaceUnknown.Report(d.log, "path", d.path, "error", err)
 		return 0, false
 	}
 	level, changed := d.recordFree(free, reserve)
@@ -138,22 +137,6 @@ func spaceLevel(free, reserve int64, before vnode.RoomLevel) vnode.RoomLevel {
 	return level
 }
 
-func freeBytes(path string) (int64, error) {
-	var s syscall.Statfs_t
-	if err := syscall.Statfs(path, &s); err != nil {
-		return 0, fmt.Errorf("statfs %s: %w", path, err)
-	}
-	return usableBytes(s), nil
-}
-
-// usableBytes returns the free space of a file system, without the blocks that only root may use.
-func usableBytes(s syscall.Statfs_t) int64 {
-	if s.Blocks == 0 {
-		return math.MaxInt64 // the file system does not report its size
-	}
-	return int64(s.Bavail) * int64(s.Bsize)
-}
-
 const (
 	// startBytes is how many bytes a member with little data writes while it starts. With less free
 	// space, the start would fail halfway, and so would the next one.
@@ -171,9 +154,12 @@ func WaitForSpace(ctx context.Context, path string, log *slog.Logger) error {
 	defer ticker.Stop()
 	var told time.Time
 	for {
-		free, err := freeBytes(path)
-		if err != nil || free >= startBytes {
-			return err
+		free, err := pebblestore.FreeBytes(path)
+		if err != nil {
+			return fmt.Errorf("reading the free space of %s: %w", path, err)
+		}
+		if free >= startBytes {
+			return nil
 		}
 		if now := clock.Now(); now.Sub(told) >= fullWarnEvery {
 			event.DiskFullAtStart.Report(log, "path", path, "free_bytes", free, "needed_bytes", startBytes)

@@ -2,9 +2,7 @@ package data
 
 import (
 	"fmt"
-	"math"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"github.com/ringd/ringd/api"
@@ -27,13 +25,6 @@ func TestRoomLevels(t *testing.T) {
 	}
 	d.watch(cancelled(), func() int64 { return 0 }, func(vnode.RoomLevel) { t.Error("the level changed although the free space is unknown") })
 	must(t, WaitForSpace(t.Context(), filepath.Join(d.path, "a", "b"), discard))
-}
-
-// Blocks that are reserved for root don't count as free. A file system that does not tell its size is never full.
-func TestUsableBytes(t *testing.T) {
-	equal(t, "with reserved blocks", usableBytes(syscall.Statfs_t{Blocks: 100, Bfree: 8, Bavail: 3, Bsize: 512}), 1536)
-	equal(t, "full", usableBytes(syscall.Statfs_t{Blocks: 100, Bfree: 5, Bsize: 512}), 0)
-	equal(t, "without a size", usableBytes(syscall.Statfs_t{Bsize: 512}), math.MaxInt64)
 }
 
 // A vnode counts as failed until it tries the disk again, and the member gets every notice.

@@ -338,7 +338,7 @@ var servingRows = []row{
 			"internal/base/clock", "internal/base/event", "internal/base/memory", "internal/base/yield", "internal/monitor/metrics", "internal/monitor/reading",
 			"api", // only for the types of the status
 		},
-		tests: []string{"internal/testing/nodetest", pebble},
+		tests: []string{"internal/testing/nodetest", pebble, goFuse},
 	},
 	{
 		folder: "internal/member/maintenance", clock: true, std: driverBans,
