@@ -48,6 +48,9 @@ func staggered(budget uint64, id ring.MemberID) uint64 {
 // openEngine opens the member's store. Replaying the write-ahead log needs disk space. If there is
 // too little, openEngine waits until there is enough or ctx ends.
 func openEngine(ctx context.Context, c Config) (*pebblestore.Store, error) {
+	if err := datadir.MakePrivate(c.Dir.Path(datadir.StoreDir)); err != nil {
+		return nil, err
+	}
 	o := pebblestore.DefaultOptions()
 	o.Logger = c.Logger
 	o.BlockingSyncs = c.BlockingSyncs

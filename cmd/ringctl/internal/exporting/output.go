@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/private"
 	"github.com/ringd/ringd/cmd/ringctl/internal/spool"
 	"github.com/ringd/ringd/cmd/ringctl/internal/statefile"
 )
@@ -99,7 +100,7 @@ func File(path string, t Target, resume bool) (o *Output, note string, err error
 	} else if err := o.removeState(); err != nil {
 		return nil, "", err
 	}
-	o.file, err = os.OpenFile(o.part, os.O_RDWR|os.O_CREATE, o.permissions())
+	o.file, err = private.OpenFile(o.part, os.O_RDWR)
 	if err != nil {
 		return nil, "", err
 	}
@@ -115,15 +116,6 @@ func File(path string, t Target, resume bool) (o *Output, note string, err error
 		o.lines = bufio.NewWriterSize(o.file, bufferBytes)
 	}
 	return o, note, nil
-}
-
-// permissions returns those for a file that is to replace o.path, so that a private file stays private.
-func (o *Output) permissions() fs.FileMode {
-	info, err := os.Stat(o.path)
-	if err != nil {
-		return 0o666
-	}
-	return info.Mode().Perm() | 0o600 // a later run has to be able to resume
 }
 
 // find reads the checkpoint. It reports false if there is none, or if the output file is shorter

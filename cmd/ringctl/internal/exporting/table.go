@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 
+	"github.com/ringd/ringd/cmd/ringctl/internal/private"
 	"github.com/ringd/ringd/cmd/ringctl/internal/spool"
 	"github.com/ringd/ringd/cmd/ringctl/internal/table"
 	"github.com/ringd/ringd/internal/base/textfile"
@@ -35,7 +36,7 @@ func (o *Output) finishTable(ctx context.Context) (withSiblings int64, err error
 		defer o.gathered.Close()
 		return table.Write(ctx, o.out, func() (io.Reader, error) { return o.gathered.Reader(), nil }, o.delimiter)
 	}
-	f, err := os.OpenFile(o.path+".table"+PartSuffix, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, o.permissions())
+	f, err := private.OpenFile(o.path+".table"+PartSuffix, os.O_WRONLY|os.O_TRUNC)
 	if err != nil {
 		return 0, errors.Join(err, o.Abandon())
 	}

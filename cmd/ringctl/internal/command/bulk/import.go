@@ -19,6 +19,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/importing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/cmd/ringctl/internal/private"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 	"github.com/ringd/ringd/cmd/ringctl/internal/redisimport"
 	"github.com/ringd/ringd/cmd/ringctl/internal/table"
@@ -208,7 +209,7 @@ func runImport(ctl *cli.Session, cmd *cobra.Command, f importFlags, path string)
 		config.ReadOptions = append(config.ReadOptions, *s)
 	}
 	if f.errorsFile != "" {
-		out, err := os.Create(f.errorsFile)
+		out, err := private.OpenFile(f.errorsFile, os.O_WRONLY|os.O_TRUNC)
 		if err != nil {
 			return err
 		}

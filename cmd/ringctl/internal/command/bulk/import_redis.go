@@ -22,6 +22,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/importing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/cmd/ringctl/internal/private"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 	"github.com/ringd/ringd/cmd/ringctl/internal/redisimport"
 	"github.com/ringd/ringd/internal/access/certs"
@@ -60,7 +61,7 @@ func runRedisImport(ctl *cli.Session, cmd *cobra.Command, f importFlags, locatio
 
 	result := redisImportSummary{errors: io.Discard}
 	if f.errorsFile != "" {
-		file, err := os.Create(f.errorsFile)
+		file, err := private.OpenFile(f.errorsFile, os.O_WRONLY|os.O_TRUNC)
 		if err != nil {
 			return err
 		}
