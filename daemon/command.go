@@ -75,6 +75,9 @@ over the file.`,
 // the error and ends the process with the status 1. In a systemd unit with Type=notify, the status
 // is 78 if a restart would not help.
 func Run(cmd *cobra.Command) {
+	// Without this, Go ends the process when the reader of its log has ended. Unlike an ignored
+	// signal, a caught one is not passed on to child processes.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if ran, err := cmd.ExecuteContextC(ctx); err != nil && !errors.Is(err, context.Canceled) {
