@@ -113,9 +113,12 @@ func TestEnvironment(t *testing.T) {
 		t.Errorf("%+v, %v", c, err)
 	}
 	for variable, says := range map[string]string{
-		"RINGD_GOSIP_KEY=x":  "no setting RINGD_GOSIP_KEY: did you mean RINGD_GOSSIP_KEY?",
-		"RINGD_ZNOE=x":       "did you mean RINGD_ZONE?",
-		"RINGD_WEIGHT=heavy": `weight is "heavy": use a whole number`,
+		"RINGD_GOSIP_KEY=x":   "no setting RINGD_GOSIP_KEY: did you mean RINGD_GOSSIP_KEY?",
+		`RINGD_ZONE='a'`:      "the value of RINGD_ZONE is in quotes: remove them",
+		`RINGD_DATA_DIR="/v"`: "the value of RINGD_DATA_DIR is in quotes: remove them, and if an earlier start",
+		`RINGD_TLS_DIR="/v`:   "--tls-dir begins with a quote",
+		"RINGD_ZNOE=x":        "did you mean RINGD_ZONE?",
+		"RINGD_WEIGHT=heavy":  `weight is "heavy": use a whole number`,
 	} {
 		if _, err := configured(t, file, []string{variable}); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v, want %q", variable, err, says)

@@ -15,6 +15,19 @@ const variablePrefix = "RINGD_"
 // name begins with ringd.
 var kubernetesVariable = regexp.MustCompile(`_SERVICE_(HOST|PORT(_.+)?)$|_PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?$`)
 
+// quotedValue matches a value in quotes. A shell and systemd remove them, but the environment files
+// of Docker and Kubernetes don't.
+var quotedValue = regexp.MustCompile(`^\s*(".*"|'.*')\s*$`)
+
+// quotedError does not show the variable's value, which may be a secret.
+func quotedError(variable string) error {
+	advice := "remove them"
+	if variable == variableOf("data-dir") {
+		advice += ", and if an earlier start has made a directory whose name begins with a quote, move its data"
+	}
+	return fmt.Errorf("environment: the value of %s is in quotes: %s", variable, advice)
+}
+
 // readEnvironment returns the settings in environ, a list of NAME=VALUE pairs, and the names of
 // unknown RINGD_ variables. An unknown name that is one typo away from a setting is an error,
 // because the member might otherwise start without, say, its zone or its gossip key.
@@ -29,7 +42,11 @@ func readEnvironment(flags *pflag.FlagSet, environ []string) (s flagValues, unkn
 		name = strings.ReplaceAll(strings.ToLower(name), "_", "-")
 		if f := flags.Lookup(name); f != nil {
 			// Strip the CR that remains if the variables come from a file with CRLF line endings.
-			s[name] = valuesOf(f, strings.TrimSuffix(value, "\r"))
+			value = strings.TrimSuffix(value, "\r")
+			if quotedValue.MatchString(value) {
+				return nil, nil, quotedError(variable)
+			}
+			s[name] = valuesOf(f, value)
 		} else if f := similarFlag(flags, name); f != nil {
 			return nil, nil, fmt.Errorf("environment: there is no setting %s: did you mean %s?",
 				variable, variableOf(f.Name))

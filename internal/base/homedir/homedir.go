@@ -5,6 +5,7 @@ package homedir
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"os/user"
@@ -21,9 +22,12 @@ func IsShorthand(path string) bool {
 }
 
 // Expand replaces a leading ~, $HOME or ${HOME} in path with the given home directory, and ~NAME
-// with that user's. It rejects any other leading ~ or $, so that no directory with such a literal
-// name is created by accident.
+// with that user's. It rejects any other leading ~ or $, and a leading quote, so that no directory
+// with such a literal name is created by accident.
 func Expand(path, home string) (string, error) {
+	if strings.HasPrefix(path, `"`) || strings.HasPrefix(path, "'") {
+		return "", errors.New("begins with a quote: remove the quotes, or put ./ before the path if they are part of the name")
+	}
 	if !IsShorthand(path) {
 		return path, nil
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/backup/objects"
 	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/base/homedir"
 	"github.com/ringd/ringd/internal/bulk/retry"
 )
 
@@ -117,16 +118,19 @@ func isUnusedDirectory(path string, creates bool) bool {
 func (f vaultFlags) config(ctl *cli.Session, cmd *cobra.Command, args []string) (c vault.Config, err error) {
 	given := cmd.Flags().Changed
 	c = vault.Config{
-		Location:    ctl.Getenv(placeVariable),
 		KeyFile:     f.keyFile,
 		Credentials: f.credentials,
 		RetryFor:    f.retryFor,
 	}
 	if len(args) > 0 {
 		c.Location = args[0]
+	} else if c.Location, err = homedir.Resolve(ctl.Getenv(placeVariable), homedir.Of(ctl.Getenv)); err != nil {
+		return c, exit.Usagef("%s %v", placeVariable, err)
 	}
 	if !given("key-file") {
-		c.KeyFile = ctl.Getenv(keyFileVariable)
+		if c.KeyFile, err = homedir.Resolve(ctl.Getenv(keyFileVariable), homedir.Of(ctl.Getenv)); err != nil {
+			return c, exit.Usagef("%s %v", keyFileVariable, err)
+		}
 	}
 	if !given("credentials-file") {
 		c.Credentials.File = ctl.Getenv(credentialsVariable)
