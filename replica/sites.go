@@ -64,7 +64,7 @@ type ListCell struct {
 	Life  uint64
 	From  Key
 	Limit int
-	// ValuesOnly leaves out tombstones, which sites forget at different times.
+	// ValuesOnly leaves out tombstones, which sites forget at different times. Only a verification sets it.
 	ValuesOnly bool
 	// Unless is the ListCellAnswer.Digest of the same page at the other site, or 0. If the digests
 	// match, the answer omits the entries.

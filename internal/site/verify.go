@@ -46,7 +46,20 @@ func (s *Service) dialAllCells(ctx context.Context, e linkEnd, use func(*connect
 	for i := range cells {
 		cells[i] = i
 	}
-	return atAnyAddress(ctx, e.link, func(other *siteClient) error { return s.dial(ctx, other, e, cells, true, use) })
+	var failure error
+	return atAnyAddress(ctx, e.link, func(other *siteClient) error {
+		isReached := false
+		err := s.dial(ctx, other, e, cells, true, func(c *connection) error {
+			isReached = true
+			return use(c)
+		})
+		if isReached {
+			failure = err
+		} else if failure != nil {
+			return failure // it says more than that a further address is down
+		}
+		return err
+	})
 }
 
 // verify compares the sites. It sends the findings at each tick, and at the end.

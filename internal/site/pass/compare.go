@@ -60,7 +60,7 @@ func (c *comparison) comparePage() {
 		Limit:      c.s.config.PageKeys,
 		ValuesOnly: c.valuesOnly,
 	}
-	c.p.askAnchor(ask, expect(c.end, func(ours replica.ListCellAnswer) {
+	c.p.list(ask, expect(c.end, func(ours replica.ListCellAnswer) {
 		if c.sourceIncarnation == 0 {
 			c.goal, c.sourceIncarnation = ours.Known, ours.Life
 		}

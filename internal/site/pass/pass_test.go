@@ -185,6 +185,35 @@ func TestVerificationNamesDifferences(t *testing.T) {
 	b.shows("c/0a", "")
 }
 
+// The link reads from the first owner, which lacks a write and a deletion of the second.
+func TestVerificationAsksAllOwners(t *testing.T) {
+	for _, verifier := range []string{"a", "b"} {
+		w := newWorld(t)
+		a, b, second := w.site("a", 8), w.site("b", 16), w.site("a", 8)
+		for i := range 20 {
+			a.add(fmt.Sprint("c/", i), "v")
+		}
+		a.meet(b)
+		a.meet(second)
+		second.add("c/0a", "v")
+		second.erase("c/5")
+		a.second = second
+		line := a.link(b, func(c *pass.Config) { c.Sends, c.Receives, c.Verifies = false, false, c.ClusterID == verifier })
+		w.run()
+		if verifier == "b" {
+			line = line.other
+		}
+		v := line.Verdict()
+		var found []string
+		for _, d := range v.Examples {
+			found = append(found, d.Key.Key)
+		}
+		if want := []string{"c/0a", "c/5"}; v.CellsLeft != 0 || v.Err != nil || v.Keys != 21 || !slices.Equal(found, want) {
+			t.Errorf("the verdict at %s is %+v, want 21 keys and the differences %q", verifier, v, want)
+		}
+	}
+}
+
 func TestWrongRequestsAreRefused(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.site("a", 8), w.site("b", 8)

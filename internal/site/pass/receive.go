@@ -31,7 +31,7 @@ func (s *Session) receive(m Message) {
 	case replica.ListCell:
 		// The receiving site gets ListCell only during a comparison, so one must be in progress.
 		c.divergence.isAwaited = c.divergence.isAwaited || s.config.Counts
-		c.p.askAnchor(request, reply)
+		c.p.list(request, reply)
 	default:
 		c.p.askAnchor(request, reply)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // VerifyResult holds the results of a verification so far. A verification compares the dots (write
-// ids) of values, at one owner of each site.
+// ids) of values, at all owners of each site.
 type VerifyResult struct {
 	// CellsLeft counts the cells (subsets of the keys) still to be verified. Once it is 0, the other
 	// counts are complete, unless Err is set.

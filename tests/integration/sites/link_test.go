@@ -89,6 +89,15 @@ func TestHubRelaysOneWayLinks(t *testing.T) {
 	}
 }
 
+func TestVerificationNeedsAllOwners(t *testing.T) {
+	t.Parallel()
+	east, west := startSite(t, "east", 3, 8), startSite(t, "west", 1, 8)
+	east.create(plain("t"))
+	west.link(east, "t")
+	must(t, east.cluster.Stop("m3"))
+	mustRefuse(t, errOf(west.verify(east, "t")), "not all keys could be compared")
+}
+
 // slowSite passes offers and withdrawals of links on to a site. It delays a withdrawal, as a slow disk or an election does.
 type slowSite struct {
 	ringdv1.UnimplementedSiteLinesServer

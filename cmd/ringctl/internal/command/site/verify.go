@@ -26,9 +26,9 @@ func verifyCommand(ctl *cli.Session) *cobra.Command {
 		Long: `verify compares all keys of the linked bucket types, and changes nothing. Run it at the
 site that made the link. Without a SITE, it checks all links that this site has made.
 
-It reads every key at both sites, but sends only hashes. Keys that differ get a second
-look some seconds later, so clients may continue writing. The exit code is 1 if keys
-differ.`,
+It reads every key at all its owners at both sites, but sends only hashes. For strict
+keys, a majority of the owners is enough. Keys that differ get a second look some
+seconds later, so clients may continue writing. The exit code is 1 if keys differ.`,
 		Example: `  ringctl site verify
   ringctl site verify east --bucket-type carts -o json`,
 		RunE: func(cmd *cobra.Command, names []string) error {
@@ -111,7 +111,7 @@ func verifyAll(
 	}
 	if !areEqual {
 		return exit.New(exit.Failed,
-			`"ringctl site status" shows whether a link is behind; if it goes only one way, see "ringctl site mend --dry-run"`, "the sites differ")
+			`"ringctl site status" shows whether a link is behind, and "ringctl repair" at each site updates owners that are; if the link goes only one way, see "ringctl site mend --dry-run"`, "the sites differ")
 	}
 	return nil
 }
