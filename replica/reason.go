@@ -47,6 +47,7 @@ const (
 	ReasonSiteNeedsTLS                  // the other site requires TLS, and the link has none
 	ReasonDiverged                      // a site has lost data, and a person has to choose between the sites
 	ReasonOtherMember                   // a client's call is for another member than the one that it has reached
+	ReasonMayRevive                     // a link may bring deleted keys back, and was not confirmed
 )
 
 // reasonEncoding holds the values of Error.Kind and Error.Field that together represent one Reason.
@@ -92,6 +93,7 @@ var reasonEncodings = [...]reasonEncoding{
 	ReasonSiteNeedsTLS:    {KindPrecondition, "site_needs_tls"},
 	ReasonDiverged:        {KindPrecondition, "diverged"},
 	ReasonOtherMember:     {KindUnavailable, "other_member"},
+	ReasonMayRevive:       {KindPrecondition, "may_revive"},
 }
 
 // Errorf returns an error with this reason, and with the kind that belongs to it.

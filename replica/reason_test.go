@@ -43,6 +43,7 @@ func TestReasonsKeepTheirForm(t *testing.T) {
 		ReasonSiteNeedsTLS:    {Kind: KindPrecondition, Field: "site_needs_tls", Message: "m"},
 		ReasonDiverged:        {Kind: KindPrecondition, Field: "diverged", Message: "m"},
 		ReasonOtherMember:     {Kind: KindUnavailable, Field: "other_member", Message: "m"},
+		ReasonMayRevive:       {Kind: KindPrecondition, Field: "may_revive", Message: "m"},
 	}
 	for r := range Reason(len(reasonEncodings)) {
 		want := sent[r]

@@ -47,10 +47,12 @@ func consequencesOfDemotion(clusterState *state.State, t replica.BucketType) []s
 func (h promotionPlan) losses() []string {
 	writes := homeWrites(h.bucketType)
 	if h.Verdict == home.Forced {
-		return []string{
-			"This promotion is forced: no site has granted a handover.", h.forcedLoss(),
-			fmt.Sprintf("If another site is still the home, it keeps taking %s until it hears of this promotion, and those may be lost too: keep clients away from it, and demote it.", writes),
+		all := []string{"This promotion is forced: no site has granted a handover.", h.forcedLoss()}
+		if h.bucketType.Linearizable {
+			all = append(all, "The last transactions may be incomplete: this site may have only some of their writes.")
 		}
+		return append(all,
+			fmt.Sprintf("If another site is still the home, it keeps taking %s until it hears of this promotion, and those may be lost too: keep clients away from it, and demote it.", writes))
 	}
 	has := fmt.Sprintf("site has the %s that site %q took until it was demoted", writes, h.With.Name)
 	if h.Verdict == home.CallOff {

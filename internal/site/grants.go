@@ -64,10 +64,29 @@ func (r grantChecker) checkShares(clusterState *state.State, bucketType string) 
 }
 
 // mayEndTerm reports whether to trust the caller's claim that another site was promoted to be the
-// bucket type's home. That claim stops the old home's writes, so read grants alone are not enough.
+// bucket type's home. That claim stops the old home's writes. The link's own user is trusted even
+// if it may only read, because a standby has to be able to take over.
 func (r grantChecker) mayEndTerm(e linkEnd) bool {
-	return e.bucketType.Sharing.Handover.Successor == e.link.ClusterID ||
-		r.caller.May(account.Need{Action: account.Write, Range: account.Range{Type: e.bucketType.Name}})
+	return r.hasOffered(e.link) || r.mayWrite(e.bucketType.Name)
+}
+
+// checkMayTakeOver checks that the caller may become the user of a link of t with the given
+// cluster. If t has a home, that user can end the home's term, so read grants alone are not enough.
+func (r grantChecker) checkMayTakeOver(clusterState *state.State, clusterID string, t replica.BucketType) error {
+	old, _ := clusterState.LinkWith(clusterID)
+	isLinked := old.CheckHas(t.Name) == nil && r.hasOffered(old)
+	if !t.NeedsHome() || isLinked || r.mayWrite(t.Name) {
+		return nil
+	}
+	if err := r.check(account.Administer, t.Name); err != nil {
+		return replica.Errorf(replica.KindOf(err),
+			"the link lets the other site take over as the home of bucket type %q, but the permission check failed (%v): the administer grant is needed only while linking", t.Name, err)
+	}
+	return nil
+}
+
+func (r grantChecker) mayWrite(bucketType string) bool {
+	return r.caller.May(account.Need{Action: account.Write, Range: account.Range{Type: bucketType}})
 }
 
 func (r grantChecker) hasOffered(link state.Link) bool { return r.caller.User() == link.Login.User }

@@ -58,6 +58,9 @@ func (s *Service) awaitHandover(ctx context.Context, r *ringdv1.PromoteSiteReque
 		case waited < h.maxWait():
 		case h.obstacle() != nil:
 			return h, h.obstacle()
+		case r.Accepts == 0 && !r.DryRun && h.kind() != ringdv1.PromotionKind_PROMOTION_KIND_LOSSLESS:
+			return h, refusal("this site was not promoted: the promotion needs a confirmation, so name its kind in accepts. %s",
+				h.summary())
 		case r.Accepts != 0 && h.kind() > r.Accepts:
 			return h, refusal("this site was not promoted: the promotion may now lose more than was accepted. %s",
 				h.summary())

@@ -36,9 +36,15 @@ func (s *Service) link(ctx context.Context, r *ringdv1.LinkSiteRequest) (*ringdv
 	if err != nil {
 		return nil, err
 	}
+	check := func(answer *ringdv1.OfferLinkResponse) error {
+		if _, err := commandAfter(clusterState, link, answer); err != nil || r.AcceptRevivedKeys {
+			return err
+		}
+		return s.checkRevivesNothing(ctx, clusterState, link.Site, answer)
+	}
 	var answer *ringdv1.OfferLinkResponse
 	err = atAnyAddress(ctx, link, func(other *siteClient) (err error) {
-		answer, err = other.offer(ctx, clusterState, link)
+		answer, err = other.offer(ctx, clusterState, link, check)
 		return err
 	})
 	if err != nil {
@@ -119,10 +125,10 @@ func editedLink(clusterState *state.State, r *ringdv1.LinkSiteRequest) (state.Li
 	return link, link.Validate()
 }
 
-// offer asks the other site to record link. It first checks with a dry run that both sites would
-// accept the link, so a refusal changes nothing.
+// offer asks the other site to record link. It first makes a dry run, and calls check with the
+// answer, so that a refusal by either site changes nothing.
 func (r *siteClient) offer(
-	ctx context.Context, clusterState *state.State, link state.Link,
+	ctx context.Context, clusterState *state.State, link state.Link, check func(*ringdv1.OfferLinkResponse) error,
 ) (*ringdv1.OfferLinkResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
@@ -139,7 +145,7 @@ func (r *siteClient) offer(
 	if err != nil {
 		return nil, r.explain(err)
 	}
-	if _, err := commandAfter(clusterState, link, answer); err != nil {
+	if err := check(answer); err != nil {
 		return nil, err
 	}
 	request.DryRun = false

@@ -43,6 +43,9 @@ func (s *Service) takeOffer(ctx context.Context, r *ringdv1.OfferLinkRequest) (*
 	for _, name := range link.TypeNames() {
 		out.Types = append(out.Types, offerOf(after, name, link.Types[name].Direction.Reversed()))
 	}
+	if r.DryRun {
+		out.Before = s.describeBefore(ctx, clusterState, r)
+	}
 	return out, nil
 }
 
@@ -68,6 +71,9 @@ func commandFor(clusterState *state.State, caller grantChecker, r *ringdv1.Offer
 		}
 		if err == nil {
 			err = caller.checkCarries(offer.Name, direction)
+		}
+		if err == nil {
+			err = caller.checkMayTakeOver(clusterState, r.From.GetClusterId(), model)
 		}
 		if err = cmp.Or(err, checkOrigins(clusterState, offer)); err != nil {
 			return state.Command{}, err

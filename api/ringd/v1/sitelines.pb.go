@@ -253,8 +253,11 @@ type OfferLinkResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	From  *SiteIdentity          `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
 	// types are those of the request, as they are shared now.
-	Types         []*OfferedType `protobuf:"bytes,2,rep,name=types,proto3" json:"types,omitempty"`
-	Created       []string       `protobuf:"bytes,3,rep,name=created,proto3" json:"created,omitempty"`
+	Types   []*OfferedType `protobuf:"bytes,2,rep,name=types,proto3" json:"types,omitempty"`
+	Created []string       `protobuf:"bytes,3,rep,name=created,proto3" json:"created,omitempty"`
+	// before describes, by name, the types whose link could bring deleted keys back. Only a dry run sets it, and releases up to
+	// 0.8 never do.
+	Before        map[string]*TypeBeforeLink `protobuf:"bytes,4,rep,name=before,proto3" json:"before,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -310,6 +313,77 @@ func (x *OfferLinkResponse) GetCreated() []string {
 	return nil
 }
 
+func (x *OfferLinkResponse) GetBefore() map[string]*TypeBeforeLink {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
+// TypeBeforeLink describes a bucket type at a site that has not yet recorded an offered link.
+type TypeBeforeLink struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// direction is that of the link which the site has with the caller. It is not set if no such link has the type.
+	Direction LinkDirection `protobuf:"varint,1,opt,name=direction,proto3,enum=ringd.v1.LinkDirection" json:"direction,omitempty"`
+	// shared says that the type has ever been linked.
+	Shared bool `protobuf:"varint,2,opt,name=shared,proto3" json:"shared,omitempty"`
+	// empty says that the site has no keys of the type, and gets none from a third site.
+	Empty         bool `protobuf:"varint,3,opt,name=empty,proto3" json:"empty,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TypeBeforeLink) Reset() {
+	*x = TypeBeforeLink{}
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TypeBeforeLink) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TypeBeforeLink) ProtoMessage() {}
+
+func (x *TypeBeforeLink) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TypeBeforeLink.ProtoReflect.Descriptor instead.
+func (*TypeBeforeLink) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *TypeBeforeLink) GetDirection() LinkDirection {
+	if x != nil {
+		return x.Direction
+	}
+	return LinkDirection_LINK_DIRECTION_UNSPECIFIED
+}
+
+func (x *TypeBeforeLink) GetShared() bool {
+	if x != nil {
+		return x.Shared
+	}
+	return false
+}
+
+func (x *TypeBeforeLink) GetEmpty() bool {
+	if x != nil {
+		return x.Empty
+	}
+	return false
+}
+
 type WithdrawLinkRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -321,7 +395,7 @@ type WithdrawLinkRequest struct {
 
 func (x *WithdrawLinkRequest) Reset() {
 	*x = WithdrawLinkRequest{}
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[4]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -333,7 +407,7 @@ func (x *WithdrawLinkRequest) String() string {
 func (*WithdrawLinkRequest) ProtoMessage() {}
 
 func (x *WithdrawLinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[4]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -346,7 +420,7 @@ func (x *WithdrawLinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WithdrawLinkRequest.ProtoReflect.Descriptor instead.
 func (*WithdrawLinkRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{4}
+	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *WithdrawLinkRequest) GetClusterId() string {
@@ -371,7 +445,7 @@ type WithdrawLinkResponse struct {
 
 func (x *WithdrawLinkResponse) Reset() {
 	*x = WithdrawLinkResponse{}
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[5]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -383,7 +457,7 @@ func (x *WithdrawLinkResponse) String() string {
 func (*WithdrawLinkResponse) ProtoMessage() {}
 
 func (x *WithdrawLinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[5]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -396,7 +470,7 @@ func (x *WithdrawLinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WithdrawLinkResponse.ProtoReflect.Descriptor instead.
 func (*WithdrawLinkResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{5}
+	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{6}
 }
 
 type LineHello struct {
@@ -418,7 +492,7 @@ type LineHello struct {
 
 func (x *LineHello) Reset() {
 	*x = LineHello{}
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[6]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -430,7 +504,7 @@ func (x *LineHello) String() string {
 func (*LineHello) ProtoMessage() {}
 
 func (x *LineHello) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[6]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -443,7 +517,7 @@ func (x *LineHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LineHello.ProtoReflect.Descriptor instead.
 func (*LineHello) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{6}
+	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *LineHello) GetFrom() *SiteIdentity {
@@ -523,7 +597,7 @@ type LineReport struct {
 
 func (x *LineReport) Reset() {
 	*x = LineReport{}
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[7]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -535,7 +609,7 @@ func (x *LineReport) String() string {
 func (*LineReport) ProtoMessage() {}
 
 func (x *LineReport) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[7]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -548,7 +622,7 @@ func (x *LineReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LineReport.ProtoReflect.Descriptor instead.
 func (*LineReport) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{7}
+	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *LineReport) GetCellsCopied() uint32 {
@@ -653,7 +727,7 @@ type LineRequest struct {
 
 func (x *LineRequest) Reset() {
 	*x = LineRequest{}
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[8]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -665,7 +739,7 @@ func (x *LineRequest) String() string {
 func (*LineRequest) ProtoMessage() {}
 
 func (x *LineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[8]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -678,7 +752,7 @@ func (x *LineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LineRequest.ProtoReflect.Descriptor instead.
 func (*LineRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{8}
+	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *LineRequest) GetHello() *LineHello {
@@ -705,7 +779,7 @@ type LineResponse struct {
 
 func (x *LineResponse) Reset() {
 	*x = LineResponse{}
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[9]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -717,7 +791,7 @@ func (x *LineResponse) String() string {
 func (*LineResponse) ProtoMessage() {}
 
 func (x *LineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[9]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -730,7 +804,7 @@ func (x *LineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LineResponse.ProtoReflect.Descriptor instead.
 func (*LineResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{9}
+	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *LineResponse) GetHello() *LineHello {
@@ -776,11 +850,19 @@ const file_ringd_v1_sitelines_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12+\n" +
 	"\x05types\x18\x03 \x03(\v2\x15.ringd.v1.OfferedTypeR\x05types\x12\x1b\n" +
 	"\tcopy_rate\x18\x04 \x01(\x04R\bcopyRate\x12\x17\n" +
-	"\adry_run\x18\x05 \x01(\bR\x06dryRun\"\x86\x01\n" +
+	"\adry_run\x18\x05 \x01(\bR\x06dryRun\"\x9c\x02\n" +
 	"\x11OfferLinkResponse\x12*\n" +
 	"\x04from\x18\x01 \x01(\v2\x16.ringd.v1.SiteIdentityR\x04from\x12+\n" +
 	"\x05types\x18\x02 \x03(\v2\x15.ringd.v1.OfferedTypeR\x05types\x12\x18\n" +
-	"\acreated\x18\x03 \x03(\tR\acreated\"W\n" +
+	"\acreated\x18\x03 \x03(\tR\acreated\x12?\n" +
+	"\x06before\x18\x04 \x03(\v2'.ringd.v1.OfferLinkResponse.BeforeEntryR\x06before\x1aS\n" +
+	"\vBeforeEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12.\n" +
+	"\x05value\x18\x02 \x01(\v2\x18.ringd.v1.TypeBeforeLinkR\x05value:\x028\x01\"u\n" +
+	"\x0eTypeBeforeLink\x125\n" +
+	"\tdirection\x18\x01 \x01(\x0e2\x17.ringd.v1.LinkDirectionR\tdirection\x12\x16\n" +
+	"\x06shared\x18\x02 \x01(\bR\x06shared\x12\x14\n" +
+	"\x05empty\x18\x03 \x01(\bR\x05empty\"W\n" +
 	"\x13WithdrawLinkRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
@@ -835,43 +917,48 @@ func file_ringd_v1_sitelines_proto_rawDescGZIP() []byte {
 	return file_ringd_v1_sitelines_proto_rawDescData
 }
 
-var file_ringd_v1_sitelines_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_ringd_v1_sitelines_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_ringd_v1_sitelines_proto_goTypes = []any{
 	(*SiteIdentity)(nil),         // 0: ringd.v1.SiteIdentity
 	(*OfferedType)(nil),          // 1: ringd.v1.OfferedType
 	(*OfferLinkRequest)(nil),     // 2: ringd.v1.OfferLinkRequest
 	(*OfferLinkResponse)(nil),    // 3: ringd.v1.OfferLinkResponse
-	(*WithdrawLinkRequest)(nil),  // 4: ringd.v1.WithdrawLinkRequest
-	(*WithdrawLinkResponse)(nil), // 5: ringd.v1.WithdrawLinkResponse
-	(*LineHello)(nil),            // 6: ringd.v1.LineHello
-	(*LineReport)(nil),           // 7: ringd.v1.LineReport
-	(*LineRequest)(nil),          // 8: ringd.v1.LineRequest
-	(*LineResponse)(nil),         // 9: ringd.v1.LineResponse
-	nil,                          // 10: ringd.v1.OfferedType.OriginsEntry
-	(LinkDirection)(0),           // 11: ringd.v1.LinkDirection
+	(*TypeBeforeLink)(nil),       // 4: ringd.v1.TypeBeforeLink
+	(*WithdrawLinkRequest)(nil),  // 5: ringd.v1.WithdrawLinkRequest
+	(*WithdrawLinkResponse)(nil), // 6: ringd.v1.WithdrawLinkResponse
+	(*LineHello)(nil),            // 7: ringd.v1.LineHello
+	(*LineReport)(nil),           // 8: ringd.v1.LineReport
+	(*LineRequest)(nil),          // 9: ringd.v1.LineRequest
+	(*LineResponse)(nil),         // 10: ringd.v1.LineResponse
+	nil,                          // 11: ringd.v1.OfferedType.OriginsEntry
+	nil,                          // 12: ringd.v1.OfferLinkResponse.BeforeEntry
+	(LinkDirection)(0),           // 13: ringd.v1.LinkDirection
 }
 var file_ringd_v1_sitelines_proto_depIdxs = []int32{
-	11, // 0: ringd.v1.OfferedType.direction:type_name -> ringd.v1.LinkDirection
-	10, // 1: ringd.v1.OfferedType.origins:type_name -> ringd.v1.OfferedType.OriginsEntry
+	13, // 0: ringd.v1.OfferedType.direction:type_name -> ringd.v1.LinkDirection
+	11, // 1: ringd.v1.OfferedType.origins:type_name -> ringd.v1.OfferedType.OriginsEntry
 	0,  // 2: ringd.v1.OfferLinkRequest.from:type_name -> ringd.v1.SiteIdentity
 	1,  // 3: ringd.v1.OfferLinkRequest.types:type_name -> ringd.v1.OfferedType
 	0,  // 4: ringd.v1.OfferLinkResponse.from:type_name -> ringd.v1.SiteIdentity
 	1,  // 5: ringd.v1.OfferLinkResponse.types:type_name -> ringd.v1.OfferedType
-	0,  // 6: ringd.v1.LineHello.from:type_name -> ringd.v1.SiteIdentity
-	1,  // 7: ringd.v1.LineHello.type:type_name -> ringd.v1.OfferedType
-	6,  // 8: ringd.v1.LineRequest.hello:type_name -> ringd.v1.LineHello
-	6,  // 9: ringd.v1.LineResponse.hello:type_name -> ringd.v1.LineHello
-	2,  // 10: ringd.v1.SiteLines.OfferLink:input_type -> ringd.v1.OfferLinkRequest
-	4,  // 11: ringd.v1.SiteLines.WithdrawLink:input_type -> ringd.v1.WithdrawLinkRequest
-	8,  // 12: ringd.v1.SiteLines.Line:input_type -> ringd.v1.LineRequest
-	3,  // 13: ringd.v1.SiteLines.OfferLink:output_type -> ringd.v1.OfferLinkResponse
-	5,  // 14: ringd.v1.SiteLines.WithdrawLink:output_type -> ringd.v1.WithdrawLinkResponse
-	9,  // 15: ringd.v1.SiteLines.Line:output_type -> ringd.v1.LineResponse
-	13, // [13:16] is the sub-list for method output_type
-	10, // [10:13] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	12, // 6: ringd.v1.OfferLinkResponse.before:type_name -> ringd.v1.OfferLinkResponse.BeforeEntry
+	13, // 7: ringd.v1.TypeBeforeLink.direction:type_name -> ringd.v1.LinkDirection
+	0,  // 8: ringd.v1.LineHello.from:type_name -> ringd.v1.SiteIdentity
+	1,  // 9: ringd.v1.LineHello.type:type_name -> ringd.v1.OfferedType
+	7,  // 10: ringd.v1.LineRequest.hello:type_name -> ringd.v1.LineHello
+	7,  // 11: ringd.v1.LineResponse.hello:type_name -> ringd.v1.LineHello
+	4,  // 12: ringd.v1.OfferLinkResponse.BeforeEntry.value:type_name -> ringd.v1.TypeBeforeLink
+	2,  // 13: ringd.v1.SiteLines.OfferLink:input_type -> ringd.v1.OfferLinkRequest
+	5,  // 14: ringd.v1.SiteLines.WithdrawLink:input_type -> ringd.v1.WithdrawLinkRequest
+	9,  // 15: ringd.v1.SiteLines.Line:input_type -> ringd.v1.LineRequest
+	3,  // 16: ringd.v1.SiteLines.OfferLink:output_type -> ringd.v1.OfferLinkResponse
+	6,  // 17: ringd.v1.SiteLines.WithdrawLink:output_type -> ringd.v1.WithdrawLinkResponse
+	10, // 18: ringd.v1.SiteLines.Line:output_type -> ringd.v1.LineResponse
+	16, // [16:19] is the sub-list for method output_type
+	13, // [13:16] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_sitelines_proto_init() }
@@ -881,14 +968,14 @@ func file_ringd_v1_sitelines_proto_init() {
 	}
 	file_ringd_v1_rule_proto_init()
 	file_ringd_v1_sites_proto_init()
-	file_ringd_v1_sitelines_proto_msgTypes[7].OneofWrappers = []any{}
+	file_ringd_v1_sitelines_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_sitelines_proto_rawDesc), len(file_ringd_v1_sitelines_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -88,7 +88,7 @@ const (
 	PromotionKind_PROMOTION_KIND_LOSSLESS PromotionKind = 1
 	// The same, but some sites have not answered. If one of them was promoted by force, its writes may be lost.
 	PromotionKind_PROMOTION_KIND_UNCONFIRMED PromotionKind = 2
-	// No site has handed over. Writes of the last home may be lost.
+	// No site has handed over. Writes of the last home may be lost, and its last transactions may be incomplete.
 	PromotionKind_PROMOTION_KIND_FORCED PromotionKind = 3
 )
 
@@ -154,9 +154,12 @@ type LinkSiteRequest struct {
 	// for each type and direction. 0 is no limit.
 	CopyRate *uint64 `protobuf:"varint,7,opt,name=copy_rate,json=copyRate,proto3,oneof" json:"copy_rate,omitempty"`
 	// read_only makes those of bucket_types read-only that this site only receives, or all such types if that is empty.
-	ReadOnly      bool `protobuf:"varint,20,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ReadOnly bool `protobuf:"varint,20,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	// accept_revived_keys confirms a link that may bring deleted keys back. Without it, such a link is refused, and the error has
+	// the field "may_revive".
+	AcceptRevivedKeys bool `protobuf:"varint,21,opt,name=accept_revived_keys,json=acceptRevivedKeys,proto3" json:"accept_revived_keys,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *LinkSiteRequest) Reset() {
@@ -241,6 +244,13 @@ func (x *LinkSiteRequest) GetCopyRate() uint64 {
 func (x *LinkSiteRequest) GetReadOnly() bool {
 	if x != nil {
 		return x.ReadOnly
+	}
+	return false
+}
+
+func (x *LinkSiteRequest) GetAcceptRevivedKeys() bool {
+	if x != nil {
+		return x.AcceptRevivedKeys
 	}
 	return false
 }
@@ -1308,7 +1318,7 @@ type PromoteSiteRequest struct {
 	// demote does the opposite: this site ceases to be the home.
 	Demote bool `protobuf:"varint,3,opt,name=demote,proto3" json:"demote,omitempty"`
 	// accepts is the riskiest kind of promotion that the caller accepts, such as that of a dry run. A riskier one is refused. The
-	// default accepts all.
+	// default accepts only a lossless promotion, but a dry run of any kind.
 	Accepts       PromotionKind `protobuf:"varint,4,opt,name=accepts,proto3,enum=ringd.v1.PromotionKind" json:"accepts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1439,7 +1449,7 @@ var File_ringd_v1_sites_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_sites_proto_rawDesc = "" +
 	"\n" +
-	"\x14ringd/v1/sites.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x13ringd/v1/rule.proto\"\xb0\x02\n" +
+	"\x14ringd/v1/sites.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x13ringd/v1/rule.proto\"\xe0\x02\n" +
 	"\x0fLinkSiteRequest\x12\x12\n" +
 	"\x04site\x18\x01 \x01(\tR\x04site\x12\x19\n" +
 	"\bown_name\x18\x02 \x01(\tR\aownName\x12\x1c\n" +
@@ -1448,7 +1458,8 @@ const file_ringd_v1_sites_proto_rawDesc = "" +
 	"\fbucket_types\x18\x05 \x03(\tR\vbucketTypes\x125\n" +
 	"\tdirection\x18\x06 \x01(\x0e2\x17.ringd.v1.LinkDirectionR\tdirection\x12 \n" +
 	"\tcopy_rate\x18\a \x01(\x04H\x00R\bcopyRate\x88\x01\x01\x12\x1b\n" +
-	"\tread_only\x18\x14 \x01(\bR\breadOnlyB\f\n" +
+	"\tread_only\x18\x14 \x01(\bR\breadOnly\x12.\n" +
+	"\x13accept_revived_keys\x18\x15 \x01(\bR\x11acceptRevivedKeysB\f\n" +
 	"\n" +
 	"_copy_rate\"\xbe\x01\n" +
 	"\tSiteLogin\x12\x10\n" +

@@ -39,8 +39,8 @@ type SitesClient interface {
 	UnlinkSite(ctx context.Context, in *UnlinkSiteRequest, opts ...grpc.CallOption) (*UnlinkSiteResponse, error)
 	// ListSites returns the links, and asks every member how they are doing.
 	ListSites(ctx context.Context, in *ListSitesRequest, opts ...grpc.CallOption) (*ListSitesResponse, error)
-	// VerifySite checks whether both sites have the same values, and changes nothing. Only the site that dials can do that. It
-	// reports its progress about once a second. The last response has the result.
+	// VerifySite checks whether both sites have the same values, and changes nothing. It asks all owners, or a majority for strict
+	// keys. Only the site that dials can do that. It reports its progress about once a second. The last response has the result.
 	VerifySite(ctx context.Context, in *VerifySiteRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifySiteResponse], error)
 	// PromoteSite makes this site the home of a shared type of strict keys or counters.
 	PromoteSite(ctx context.Context, in *PromoteSiteRequest, opts ...grpc.CallOption) (*PromoteSiteResponse, error)
@@ -126,8 +126,8 @@ type SitesServer interface {
 	UnlinkSite(context.Context, *UnlinkSiteRequest) (*UnlinkSiteResponse, error)
 	// ListSites returns the links, and asks every member how they are doing.
 	ListSites(context.Context, *ListSitesRequest) (*ListSitesResponse, error)
-	// VerifySite checks whether both sites have the same values, and changes nothing. Only the site that dials can do that. It
-	// reports its progress about once a second. The last response has the result.
+	// VerifySite checks whether both sites have the same values, and changes nothing. It asks all owners, or a majority for strict
+	// keys. Only the site that dials can do that. It reports its progress about once a second. The last response has the result.
 	VerifySite(*VerifySiteRequest, grpc.ServerStreamingServer[VerifySiteResponse]) error
 	// PromoteSite makes this site the home of a shared type of strict keys or counters.
 	PromoteSite(context.Context, *PromoteSiteRequest) (*PromoteSiteResponse, error)

@@ -54,6 +54,9 @@ var OtherMember = Pattern{"other_member", "the call is for another member"}
 // Quota has always had its reason. Its phrase is for an error that was passed on as text.
 var Quota = Pattern{"quota", "have the quota raised"}
 
+// MayRevive has always had its reason. Its phrase is for an error that was passed on as text.
+var MayRevive = Pattern{"may_revive", "may bring deleted keys back"}
+
 // These errors matter only when they come from an older release, which tells them by text alone.
 var (
 	// OnlyMergePatches is how releases up to 0.5 refuse another kind of patch. They see an empty one.

@@ -26,6 +26,7 @@ func TestPatternsMatchByReason(t *testing.T) {
 		replica.ReasonSiteNeedsTLS:    SiteNeedsTLS,
 		replica.ReasonDiverged:        Diverged,
 		replica.ReasonOtherMember:     OtherMember,
+		replica.ReasonMayRevive:       MayRevive,
 	} {
 		if e := reason.Errorf("other words"); !p.Matches(e.Field, e.Message) {
 			t.Errorf("%v misses the reworded error %#v", p, e)

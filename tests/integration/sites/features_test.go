@@ -180,7 +180,7 @@ func TestSitesWithOneSeedShareTheDefaultTypeAndMergingServices(t *testing.T) {
 		s.put("default", "k", s.name)
 		must(t, errOf(count.Call(t.Context(), s.client(), "k", 1)))
 	}
-	west.link(east, "default", visits.Definition().BucketType)
+	west.linkConfirmed(west.request(east, "default", visits.Definition().BucketType))
 	for _, s := range []*testSite{east, west} {
 		s.awaitValues("default", "k", "east", "west")
 		s.await("the visits", "2", func() (any, error) { return count.Call(t.Context(), s.client(), "k", 0) })

@@ -79,7 +79,7 @@ func TestGrantWhoseAnswerIsLost(t *testing.T) {
 func TestSiteWithoutTermsWaitsForTheLastWrites(t *testing.T) {
 	east, west := startPair(t, 7)
 	east.writeAndDemote("last")
-	if kind := west.move(new(ringdv1.PromoteSiteRequest)); kind != forced {
+	if kind := west.move(&ringdv1.PromoteSiteRequest{Accepts: forced}); kind != forced {
 		t.Errorf("a promotion without a grant is %v", kind)
 	}
 	west.mustHave("last")

@@ -109,26 +109,30 @@ func TestOnlyOneOfRivalPromotionsLosesNothing(t *testing.T) {
 	}
 }
 
-func TestSiteThatMayOnlyReadStopsNoHome(t *testing.T) {
+// The standby has the grants of the guide: list and read, and administer only while it links.
+func TestOldHomeBelievesAStandbyThatMayOnlyRead(t *testing.T) {
 	t.Parallel()
-	ctx, hub, ship := t.Context(), startSecured(t, "hub"), startSecured(t, "ship")
-	accounts := ringdv1.NewAccountsClient(hub.as("admin"))
-	grant := func(actions ...ringdv1.Action) {
-		must(t, errOf(accounts.Grant(ctx, &ringdv1.GrantRequest{User: "ship", Actions: actions, Range: &ringdv1.Range{BucketType: "t"}})))
-	}
-	hub.create(strict("t"))
-	must(t, errOf(accounts.CreateUser(ctx, &ringdv1.CreateUserRequest{Name: "ship"})))
-	grant(ringdv1.Action_ACTION_LIST, ringdv1.Action_ACTION_READ, ringdv1.Action_ACTION_ADMINISTER)
-	r := ship.request(hub.testSite, "t")
-	r.Login = hub.loginOf("ship")
-	line := ship.linkByCable(hub.testSite, r)
+	ctx, east, west := t.Context(), startSecured(t, "east"), startSecured(t, "west")
+	accounts, wholeType := ringdv1.NewAccountsClient(east.as("admin")), &ringdv1.Range{BucketType: "t"}
+	reading := []ringdv1.Action{ringdv1.Action_ACTION_LIST, ringdv1.Action_ACTION_READ}
 	administer := []ringdv1.Action{ringdv1.Action_ACTION_ADMINISTER}
-	must(t, errOf(accounts.Revoke(ctx, &ringdv1.RevokeRequest{User: "ship", Actions: administer, Range: &ringdv1.Range{BucketType: "t"}})))
+	east.create(strict("t"))
+	for _, user := range []string{"link", "reader"} {
+		must(t, errOf(accounts.CreateUser(ctx, &ringdv1.CreateUserRequest{Name: user})))
+		must(t, errOf(accounts.Grant(ctx, &ringdv1.GrantRequest{User: user, Actions: reading, Range: wholeType})))
+	}
+	must(t, errOf(accounts.Grant(ctx, &ringdv1.GrantRequest{User: "link", Actions: administer, Range: wholeType})))
+	r := west.request(east.testSite, "t")
+	r.Login = east.loginOf("link")
+	line := west.linkByCable(east.testSite, r)
+	must(t, errOf(accounts.Revoke(ctx, &ringdv1.RevokeRequest{User: "link", Actions: administer, Range: wholeType})))
+	must(t, west.tryLink(r))
+	r.Login = east.loginOf("reader")
+	mustRefuse(t, west.tryLink(r), `no grant to administer bucket type "t"`)
+
 	line.cut()
-	ship.promoteAs(forced, "may be lost")
+	west.promoteAs(forced, "may be lost")
 	line.mend()
-	hub.awaitStatus(isDownWith(`both sites are the home of bucket type "t": demote this site`))
-	hub.put("t", "k", "v")
-	grant(ringdv1.Action_ACTION_WRITE)
-	hub.awaitStatus(func(t *ringdv1.LinkedType) bool { return !t.Home })
+	east.awaitStatus(func(t *ringdv1.LinkedType) bool { return !t.Home })
+	mustRefuse(t, errOf(east.bucket("t").Put(ctx, "k", []byte("v"))), "read-only at this site")
 }

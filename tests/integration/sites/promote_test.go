@@ -1,6 +1,7 @@
 package sites_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -13,8 +14,9 @@ import (
 
 func strict(name string) *ringdv1.BucketType { return &ringdv1.BucketType{Name: name, Strict: true} }
 
-// move has more time than a request has by default.
+// move has more time than a request has by default. It accepts any loss, unless r names a kind.
 func (s *testSite) move(r *ringdv1.PromoteSiteRequest) (*ringdv1.PromoteSiteResponse, error) {
+	r.Accepts = cmp.Or(r.Accepts, forced)
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
 	defer cancel()
 	return s.sites().PromoteSite(ctx, r)
@@ -168,6 +170,8 @@ func TestMirrorRelays(t *testing.T) {
 	island.awaitKeys("t", keys)
 
 	island.unlink(hub)
+	plainRequest := &ringdv1.PromoteSiteRequest{BucketType: "t"}
+	mustRefuse(t, errOf(island.sites().PromoteSite(t.Context(), plainRequest)), "The last transactions may be incomplete")
 	island.promote("t", "No link brings the type")
 	island.checkTokenAbove(home.token("l"))
 }

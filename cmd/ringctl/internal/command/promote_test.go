@@ -34,5 +34,19 @@ func TestPromotionLosesNoMoreThanWasAgreed(t *testing.T) {
 		t.Errorf("exit code %d after %s", code, said)
 	}
 	west.fails(exit.Failed, "This promotion is forced", "site", "promote", "names", "--no-loss")
+	west.fails(exit.Usage, "The last transactions may be incomplete", "site", "promote", "names")
 	west.fails(exit.Usage, "read-only", "put", "b", "k", "v", "--bucket-type", "names")
+	west.ok("site", "promote", "names", "--yes")
+}
+
+func TestLinkAsksBeforeItRevivesKeys(t *testing.T) {
+	t.Parallel()
+	east, west := startEmbedded(t, devcluster.Alike(1)), startEmbedded(t, devcluster.Alike(1))
+	link := []string{"site", "link", "east", east.env[addrVariable], "--bucket-type", "sessions"}
+	east.ok("bucket-type", "create", "sessions", "--last-write-wins")
+	west.ok(link...)
+	west.ok("site", "unlink", "east")
+	west.ok("put", "b", "k", "v", "--bucket-type", "sessions")
+	west.fails(exit.Usage, `may bring deleted keys back: bucket type "sessions"`, link...)
+	west.ok(append(link, "--yes")...)
 }

@@ -46,13 +46,14 @@ uses all replicas of its site gets all replicas of the other.
 
 The flags --site-... say how the link logs in at the other site. This cluster stores
 the content of their files. The link's user needs grants on each bucket type there:
-list and read to pull, write to push, and administer for the type's first link.
+list and read to pull, write to push, and administer while a type is added.
 
 For a SITE that is linked, link adds bucket types, and changes only what is given.
 Any --site-... flag replaces the whole login.
 
-Before a link begins to send a type, link says what it will send. If a type that went
-one way would delete keys at its former sender, link asks first, or needs --yes.`,
+Before a link begins to send a type, link says what it will send. It asks first, or needs
+--yes, if the link may bring deleted keys back, or if a type that went one way would
+delete keys at its former sender.`,
 		Example: `  ringctl site link east east1:7600 east2:7600 --as west --bucket-type carts,sessions
   ringctl site link main db1:7600 --bucket-type orders --direction pull --read-only --rate 10MiB
   ringctl site link hub hub:7600 --as shop17 --bucket-type stock --site-tls-dir certs/clients/shop17
@@ -71,8 +72,7 @@ one way would delete keys at its former sender, link asks first, or needs --yes.
 				if err := (linkPreview{ctl, c, flags.yes, flags.dryRun}).show(ctx, request); err != nil || flags.dryRun {
 					return err
 				}
-				sites := ringdv1.NewSitesClient(c.Conn())
-				linked, err := sites.LinkSite(ctx, request)
+				linked, err := linkConfirmed(ctx, ctl, ringdv1.NewSitesClient(c.Conn()), request, flags.yes)
 				if e := exit.Of(err); e != nil && knownerror.SiteNeedsTLS.Matches(e.Field, e.Message) {
 					return exit.New(exit.Usage,
 						"give its CA with --site-tls-ca, and log in with --site-user or --site-tls-cert",
@@ -98,12 +98,32 @@ one way would delete keys at its former sender, link asks first, or needs --yes.
 		"bytes a second for the first copy and later comparisons of each type, such as 10MiB; 0 is no limit")
 	cmd.Flags().BoolVar(&flags.readOnly, "read-only", false,
 		"refuse this site's own writes to the types that it only pulls")
-	cmd.Flags().BoolVarP(&flags.yes, "yes", "y", false, "don't ask before deletions are sent")
+	cmd.Flags().BoolVarP(&flags.yes, "yes", "y", false, "don't ask before keys are deleted or brought back")
 	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "only say what would be sent")
 	flags.login.define(cmd)
 	cli.Must(cmd.RegisterFlagCompletionFunc("direction",
 		cobra.FixedCompletions([]string{"both", "pull", "push"}, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
+}
+
+// linkConfirmed makes the link. If the member answers that the link may bring deleted keys back,
+// linkConfirmed prints that, and repeats the request once the user has agreed.
+func linkConfirmed(
+	ctx context.Context, ctl *cli.Session, sites ringdv1.SitesClient, request *ringdv1.LinkSiteRequest, yes bool,
+) (*ringdv1.LinkSiteResponse, error) {
+	linked, err := sites.LinkSite(ctx, request)
+	refusal := exit.Of(err)
+	if refusal == nil || !knownerror.MayRevive.Matches(refusal.Field, refusal.Message) {
+		return linked, err
+	}
+	fmt.Fprintln(ctl.Err, printing.OneLine(refusal.Message))
+	if !yes {
+		if err := confirm(ctx, ctl); err != nil {
+			return nil, err
+		}
+	}
+	request.AcceptRevivedKeys = true
+	return sites.LinkSite(ctx, request)
 }
 
 // request builds a LinkSiteRequest from the flags. The caller fills in the credentials.

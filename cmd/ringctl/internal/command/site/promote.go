@@ -21,7 +21,7 @@ exactly once. promote makes this site the home. It first says what that loses, a
 
 If the old home still runs, use "ringctl site demote" there first. It then hands over to
 this site, and no write is lost. To call that move off, promote the old home again. Any
-other promotion is forced.`,
+other promotion is forced: it may lose the last writes, and keep parts of transactions.`,
 		Example: `  ringctl site promote names --no-loss
   ringctl site promote names --dry-run
   ringctl site promote names`,
@@ -67,8 +67,12 @@ func (p *promotionRun) run(ctx context.Context, sites ringdv1.SitesClient, bucke
 		yes:    p.yes,
 		dryRun: p.dryRun,
 		send: func(dryRun bool, preview *ringdv1.PromoteSiteResponse) (*ringdv1.PromoteSiteResponse, error) {
+			accepts := preview.GetKind()
+			if p.yes && preview == nil {
+				accepts = ringdv1.PromotionKind_PROMOTION_KIND_FORCED
+			}
 			return sites.PromoteSite(ctx, &ringdv1.PromoteSiteRequest{
-				BucketType: bucketType, Demote: p.demotes, DryRun: dryRun, Accepts: preview.GetKind(),
+				BucketType: bucketType, Demote: p.demotes, DryRun: dryRun, Accepts: accepts,
 			})
 		},
 		done: "this site is now the home of " + printing.Name(bucketType),

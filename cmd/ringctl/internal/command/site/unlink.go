@@ -20,7 +20,7 @@ func unlinkCommand(ctl *cli.Session) *cobra.Command {
 		Long: `unlink ends a link at either of its sites, even if the other one is down. Both keep
 their keys. Writes that have not arrived stay where they are: "ringctl site status --wait"
 waits for them. If the sites are linked again later, they catch up. With
-last-write-wins, an older write may then win against a deletion that was forgotten.`,
+last-write-wins, that may bring deleted keys back, so "ringctl site link" asks first.`,
 		Example: `  ringctl site unlink east
   ringctl site unlink east --bucket-type sessions`,
 		Args: cobra.ExactArgs(1),
