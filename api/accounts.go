@@ -143,6 +143,12 @@ func (s *Accounts) ImportAccounts(
 		return nil, statusOf(err)
 	}
 	out := new(ringdv1.ImportAccountsResponse)
+	for _, name := range from.UserNames() {
+		if r.SkipRemoved && before.WasRemoved(name) {
+			out.UsersRemoved = append(out.UsersRemoved, name)
+			delete(from.Users, name)
+		}
+	}
 	if !r.Overwrite {
 		out.UsersKept = namesInBoth(before.Users, from.Users)
 		out.RolesKept = namesInBoth(before.Roles, from.Roles)

@@ -199,7 +199,7 @@ func (s *Admin) RemoveMember(
 	}
 	m, err := memberOf(clusterState, r.Member)
 	if err == nil {
-		err = s.backend.Apply(ctx, state.Command{RemoveMember: &state.RemoveMember{ID: m.ID}})
+		err = s.backend.Apply(ctx, state.Command{RemoveMember: &state.RemoveMember{ID: m.ID, IsOrdered: true}})
 	}
 	if err != nil {
 		return nil, statusOf(err)

@@ -230,6 +230,9 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (callRespon
 	if err := n.checkCaller(ctx, q); err != nil {
 		return callResponse{}, err
 	}
+	if err := n.checkCallerNotRevoked(ctx, kind, q); err != nil {
+		return callResponse{}, err
+	}
 	s := n.State()
 	if s == nil || n.config.Dir.ClusterID() == "" {
 		if kind == callClaim {

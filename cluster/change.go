@@ -46,6 +46,7 @@ func (n *Node) Change(ctx context.Context, change func(*state.State) (state.Comm
 func (n *Node) Apply(ctx context.Context, c state.Command) error { return n.consensus.apply(ctx, c) }
 
 func (cs *consensus) apply(ctx context.Context, c state.Command) error {
+	c = cs.revoking(c)
 	for {
 		var err error = errNoLeader
 		if leader, ok := cs.leader(); ok && leader == cs.id {
@@ -70,7 +71,7 @@ func mayRetry(ctx context.Context) bool {
 
 // propose adds a command to the log. This member has to be the leader.
 func (cs *consensus) propose(c state.Command) error {
-	b, err := c.Encode()
+	b, err := cs.revoking(c).Encode()
 	if err != nil {
 		return err
 	}

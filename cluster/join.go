@@ -129,7 +129,7 @@ func (n *Node) admit(ctx context.Context, q callRequest) error {
 		err = n.succeedIfRemovalStaged(ctx, *q.Member)
 	}
 	if err == nil {
-		err = n.consensus.apply(ctx, state.Command{AddMember: &state.AddMember{Member: *q.Member}})
+		err = n.consensus.apply(ctx, n.State().Admitting(*q.Member, n.callerCertificate(ctx)))
 	}
 	if reason := replica.ReasonOf(err); reason == replica.ReasonLeft || reason == replica.ReasonRemoved {
 		return errNoLeader // The error may mean that this member was removed; the caller would apply it to itself.

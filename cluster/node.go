@@ -48,6 +48,11 @@ type Config struct {
 	// CheckCaller, if set, is called with the context passed to HandleCall. It returns an error unless
 	// the caller is authenticated as the named member, or as any member if name is empty.
 	CheckCaller func(ctx context.Context, name string) error
+	// CallerCertificate, if set, returns the certificate of the same caller.
+	CallerCertificate func(ctx context.Context) state.Certificate
+	// CertificateTime returns a time by which all certificates so far were issued. If it is nil, as
+	// without TLS, removals revoke no certificates.
+	CertificateTime func() time.Time
 	// GossipKey encrypts gossip until the cluster state has a key. It may be empty.
 	GossipKey []byte
 	// GossipConn is called with each connection that gossip accepts, and may close it at any time.

@@ -26,7 +26,7 @@ type Change struct {
 
 // Apply returns the accounts after c, or a *replica.Error if c is refused.
 func (s Set) Apply(c Change) (Set, error) {
-	next := Set{Enabled: s.Enabled, Users: map[string]User{}, Roles: map[string]Role{}}
+	next := Set{Enabled: s.Enabled, Users: map[string]User{}, Roles: map[string]Role{}, Revoked: s.Revoked}
 	maps.Copy(next.Users, s.Users)
 	maps.Copy(next.Roles, s.Roles)
 	if err := next.applyInPlace(c); err != nil {
@@ -86,6 +86,7 @@ func (s *Set) createUser(c CreateUser) error {
 		return err
 	}
 	s.Users[c.Name] = User{Password: c.Password, Roles: with(nil, c.Roles...)}
+	s.Revoked = s.Revoked.Taken(c.Name)
 	return nil
 }
 

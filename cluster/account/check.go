@@ -35,6 +35,7 @@ func (s Set) Check() error {
 		return replica.Errorf(replica.KindPrecondition,
 			"the change would leave accounts enabled without an administrator: first give the role %s to a user who will keep it", Admin)
 	}
+	s.Revoked = Revocations{} // They have a bound of their own, and must never keep a user from being removed.
 	encoded, err := json.Marshal(s)
 	if err != nil {
 		return replica.Invalid("accounts", "%v", err)

@@ -3,6 +3,7 @@ package account
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
 
 	"github.com/ringd/ringd/replica"
 )
@@ -12,6 +13,8 @@ type exportDocument struct {
 	Format int             `json:"format"`
 	Users  map[string]User `json:"users,omitempty"`
 	Roles  map[string]Role `json:"roles,omitempty"`
+	// Revoked keeps old certificates out of a restored cluster that has the same CA.
+	Revoked Revocations `json:"revoked,omitzero"`
 }
 
 const exportFormat = 1
@@ -22,7 +25,7 @@ func (s Set) Export() ([]byte, error) {
 	if len(s.Users)+len(s.Roles) == 0 {
 		return nil, nil
 	}
-	return json.Marshal(exportDocument{Format: exportFormat, Users: s.Users, Roles: s.Roles})
+	return json.Marshal(exportDocument{Format: exportFormat, Users: s.Users, Roles: s.Roles, Revoked: s.Revoked})
 }
 
 // ReadExport is the inverse of Set.Export. Its errors are of type *replica.Error.
@@ -40,7 +43,7 @@ func ReadExport(document []byte) (Set, error) {
 	if e.Format != exportFormat {
 		return Set{}, replica.Invalid("accounts", "were exported in format version %d, but this ringd reads only version %d", e.Format, exportFormat)
 	}
-	s := Set{Users: e.Users, Roles: e.Roles}
+	s := Set{Users: e.Users, Roles: e.Roles, Revoked: e.Revoked}
 	return s, s.Check()
 }
 
@@ -52,8 +55,21 @@ type Import struct {
 }
 
 func (s *Set) add(c Import) {
+	// A user who stays as it is also keeps its certificates.
+	revoked := Revocations{Until: maps.Clone(c.From.Revoked.Until), Floor: c.From.Revoked.Floor}
+	maps.DeleteFunc(revoked.Until, func(name string, _ int64) bool {
+		return s.HasUser(name) && !(c.Overwrite && c.From.HasUser(name))
+	})
+	for name := range c.From.Users {
+		if !s.HasUser(name) {
+			s.Revoked = s.Revoked.Taken(name)
+		}
+	}
 	merge(s.Users, c.From.Users, c.Overwrite)
 	merge(s.Roles, c.From.Roles, c.Overwrite)
+	if !revoked.IsZero() {
+		s.Revoked = s.Revoked.merged(revoked, s.HasUser)
+	}
 }
 
 func merge[T any](into, from map[string]T, overwrite bool) {

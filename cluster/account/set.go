@@ -16,6 +16,8 @@ type Set struct {
 	Users   map[string]User `json:"users,omitempty"`
 	// Roles holds the roles that are not built in.
 	Roles map[string]Role `json:"roles,omitempty"`
+	// Revoked has the certificates of removed users.
+	Revoked Revocations `json:"revoked,omitzero"`
 }
 
 // User is the account of a person or a program.
@@ -127,6 +129,24 @@ func (s Set) GrantsOf(u User) []Grant {
 		grants = with(grants, role.Grants...)
 	}
 	return grants
+}
+
+// WithoutGrantsOn returns s without the grants that name the given bucket type.
+func (s Set) WithoutGrantsOn(bucketType string) Set {
+	others := func(grants []Grant) []Grant {
+		return slices.DeleteFunc(slices.Clone(grants), func(g Grant) bool { return g.Range.Type == bucketType })
+	}
+	s.Users = maps.Clone(s.Users)
+	for name, u := range s.Users {
+		u.Grants = others(u.Grants)
+		s.Users[name] = u
+	}
+	s.Roles = maps.Clone(s.Roles)
+	for name, r := range s.Roles {
+		r.Grants = others(r.Grants)
+		s.Roles[name] = r
+	}
+	return s
 }
 
 // with returns the union of the two lists as a new slice. New elements are appended in order.

@@ -28,6 +28,8 @@ func (s Set) CheckShare(before Set, by User) error {
 	if before.Allows(by, Need{Action: Administer}) {
 		return nil
 	}
+	s.Revoked = Revocations{} // as in Check
+	before.Revoked = Revocations{}
 	total := encodedBytes(s)
 	if total <= encodedBytes(before) {
 		return nil

@@ -25,6 +25,11 @@ func (s *State) changeAccounts(c account.Change) error {
 			return err
 		}
 	}
+	if c.Import != nil && !c.Import.From.Revoked.IsZero() {
+		if err := s.checkAllHave(capabilityRevocations, "that can't revoke certificates"); err != nil {
+			return err
+		}
+	}
 	next, err := s.AccountSet().Apply(c)
 	if err != nil {
 		return err
@@ -39,6 +44,14 @@ func (s *State) changeAccounts(c account.Change) error {
 	}
 	s.Accounts = &next
 	return nil
+}
+
+// endGrantsOn removes the grants on a deleted bucket type, which would open a new type of its name. It does
+// nothing while a member runs an earlier release, because all members must reach the same state.
+func (s *State) endGrantsOn(bucketType string) {
+	if s.Accounts != nil && s.Has(capabilityRevocations) {
+		s.Accounts = new(s.Accounts.WithoutGrantsOn(bucketType))
+	}
 }
 
 // membersWhere returns the comma-separated names of the members that have the capability c or, if

@@ -202,6 +202,10 @@ const (
 // added in release 0.9 (wire version 12).
 const capabilityWindowRaises = capabilityWire12
 
+// capabilityRevocations means that a member ends certificates with their users and members, and grants
+// with their bucket types. It was added in release 0.9 (wire version 12).
+const capabilityRevocations = capabilityWire12
+
 // From wire version 7 on, all capabilities added in one version share one short name, to save
 // space. Older releases limit a member's capability list to capabilitiesBytesMax bytes, of which
 // 900 are reserved for the names of the member's services.

@@ -52,6 +52,9 @@ type Command struct {
 	// WindowRaisedAt is the time of an UpdateSettings that raises Settings.OnceWindow, in Unix
 	// milliseconds. State.ChangeSettings sets it.
 	WindowRaisedAt int64 `json:"window_raised_at,omitempty"`
+	// RevokesUntil, if not 0, revokes certificates of those whom the command removes or replaces: all that
+	// were issued up to this time, in Unix milliseconds. State.Revoking and State.Admitting set it.
+	RevokesUntil int64 `json:"revokes_until,omitempty"`
 }
 
 // commandFormat is the version of the persisted form of a Command.
@@ -101,6 +104,9 @@ func (s *State) Apply(c Command) (*State, error) {
 	next := s.clone()
 	next.Version++
 	if err := next.applyInPlace(c); err != nil {
+		return s, err
+	}
+	if err := next.revoke(s, c); err != nil {
 		return s, err
 	}
 	if len(next.Moves) == 0 {

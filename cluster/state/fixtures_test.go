@@ -179,7 +179,7 @@ func wantField(t *testing.T, what string, err error, field string) {
 	}
 }
 
-func remove(n byte) Command { return Command{RemoveMember: &RemoveMember{memberID(n)}} }
+func remove(n byte) Command { return Command{RemoveMember: &RemoveMember{ID: memberID(n)}} }
 
 func addGateway(n byte) Command {
 	c := add(n)

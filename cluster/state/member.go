@@ -34,6 +34,8 @@ type Member struct {
 	// Leaving is true once the member's leave is committed. Its replica slots move to other members,
 	// and it removes itself once it owns no slot and keeps no hint.
 	Leaving bool `json:"leaving,omitempty"`
+	// Dismissed is true while the member is leaving on an operator's order. Its removal then revokes its certificates.
+	Dismissed bool `json:"dismissed,omitempty"`
 	// Gone is true once the removal of a lost member is committed. The other members refuse its
 	// messages and rebuild its replica slots. The record is removed when all of them are rebuilt.
 	Gone bool `json:"gone,omitempty"`
@@ -141,8 +143,10 @@ func (s *State) addMember(m Member) error {
 	m.Nonce = ""
 	m.Placed = false
 	m.Leaving = false
+	m.Dismissed = false
 	m.Gone = false
 	s.Members[m.ID] = m
+	s.Revoked = s.Revoked.Taken(m.Name)
 	return nil
 }
 
@@ -222,6 +226,8 @@ func (s *State) startMember(c StartMember) error {
 // RemoveMember removes a member that owns no replica slot and takes part in no move.
 type RemoveMember struct {
 	ID ring.MemberID `json:"id"`
+	// IsOrdered tells State.Revoking that an operator asks for the removal. It is not part of the log.
+	IsOrdered bool `json:"-"`
 }
 
 func (s *State) removeMember(id ring.MemberID) error {

@@ -147,6 +147,7 @@ func (s *State) cancelMoves() error {
 		switch {
 		case m.Leaving && s.inRingOrMoves(id):
 			m.Leaving = false // The member still has slots, so it stays.
+			m.Dismissed = false
 		case m.takesSlots() && !s.inRingOrMoves(id) && slices.ContainsFunc(before, toIt):
 			m.Placed = false // The member was joining but got no slot. It can join again later.
 		}

@@ -54,7 +54,7 @@ func TestLeaving(t *testing.T) {
 	if m := s.Members[id]; !m.Leaving || !m.Placed {
 		t.Fatalf("it is %+v", m)
 	}
-	if _, err := s.Apply(Command{RemoveMember: &RemoveMember{id}}); replica.KindOf(err) != replica.KindPrecondition {
+	if _, err := s.Apply(Command{RemoveMember: &RemoveMember{ID: id}}); replica.KindOf(err) != replica.KindPrecondition {
 		t.Errorf("a member with slots was removed: %v", err)
 	}
 	s = mustApply(t, s, finish(1, 2, 3, 4, 5, 6, 7))
@@ -67,7 +67,7 @@ func TestLeaving(t *testing.T) {
 	}
 	s = mustApply(t, s, finish(8))
 	revision := s.Revision
-	s = mustApply(t, s, Command{RemoveMember: &RemoveMember{id}})
+	s = mustApply(t, s, Command{RemoveMember: &RemoveMember{ID: id}})
 	if !s.Removed[id] || !s.Left[id] || !s.IsOut(id) || s.Revision != revision {
 		t.Errorf("it left: removed %v, left %v, revision %d to %d", s.Removed[id], s.Left[id], revision, s.Revision)
 	}

@@ -111,7 +111,7 @@ func drawCommand(rt *rapid.T, s *State) Command {
 	case 5:
 		return []Command{{Unstage: &Unstage{}}, cancel(), add(n)}[rapid.IntRange(0, 2).Draw(rt, "back")]
 	case 6:
-		return Command{RemoveMember: &RemoveMember{memberID(n)}}
+		return Command{RemoveMember: &RemoveMember{ID: memberID(n)}}
 	}
 	if len(s.Moves) == 0 {
 		return finish(1)

@@ -75,7 +75,7 @@ func TestRecoveredState(t *testing.T) {
 // TestRecoverRefuses: a generation needs owners, and a member that is in the cluster.
 func TestRecoverRefuses(t *testing.T) {
 	s := ownedState(t, 3)
-	removed := mustApply(t, ownedState(t, 4), Command{RemoveMember: &RemoveMember{memberID(4)}})
+	removed := mustApply(t, ownedState(t, 4), Command{RemoveMember: &RemoveMember{ID: memberID(4)}})
 	for _, c := range []struct {
 		s    *State
 		by   byte

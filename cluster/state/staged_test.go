@@ -49,9 +49,9 @@ func TestStageRefuses(t *testing.T) {
 		"owns it already":     {s, movesOf(s, false, move(0, 0, 1, 2)), replica.KindInvalid, "can't take it"},
 		"to one that leaves":  {s, movesOf(s, false, move(0, 0, 1, 4)), replica.KindInvalid, "can't take it"},
 		"to one not joined":   {s, movesOf(s, false, move(0, 0, 1, 6)), replica.KindInvalid, "can't take it"},
-		"removed with slots":  {s, Command{RemoveMember: &RemoveMember{memberID(1)}}, replica.KindPrecondition, "leave first"},
-		"removed, no member":  {s, Command{RemoveMember: &RemoveMember{memberID(9)}}, replica.KindNotFound, ""},
-		"removed, last one":   {firstState(t), Command{RemoveMember: &RemoveMember{memberID(1)}}, replica.KindPrecondition, "last one"},
+		"removed with slots":  {s, Command{RemoveMember: &RemoveMember{ID: memberID(1)}}, replica.KindPrecondition, "leave first"},
+		"removed, no member":  {s, Command{RemoveMember: &RemoveMember{ID: memberID(9)}}, replica.KindNotFound, ""},
+		"removed, last one":   {firstState(t), Command{RemoveMember: &RemoveMember{ID: memberID(1)}}, replica.KindPrecondition, "last one"},
 		"cancel with no move": {s, cancel(), replica.KindPrecondition, "no move"},
 	} {
 		next, err := c.s.Apply(c.c)
@@ -84,8 +84,8 @@ func TestRevision(t *testing.T) {
 	for name, got := range map[string]*State{
 		"staging":                    staged,
 		"weight of one to join":      mustApply(t, staged, heavier),
-		"one to join is removed":     mustApply(t, staged, Command{RemoveMember: &RemoveMember{memberID(6)}}),
-		"one without slots, removed": mustApply(t, s, Command{RemoveMember: &RemoveMember{memberID(5)}}),
+		"one to join is removed":     mustApply(t, staged, Command{RemoveMember: &RemoveMember{ID: memberID(6)}}),
+		"one without slots, removed": mustApply(t, s, Command{RemoveMember: &RemoveMember{ID: memberID(5)}}),
 	} {
 		from := s
 		if got != staged && len(got.Staged) > 0 || got.Removed[memberID(6)] {

@@ -41,6 +41,8 @@ type State struct {
 	ClosedTypes map[string]uint64 `json:"closed_types,omitempty"`
 	// Accounts is nil until the first user or role is created. From then on, all members have CapabilityAccounts.
 	Accounts *account.Set `json:"accounts,omitempty"`
+	// Revoked has the certificates of removed members. Once it is not zero, all members have capabilityRevocations.
+	Revoked account.Revocations `json:"revoked,omitzero"`
 	// GossipKeys is zero until the cluster makes a key. From then on, all members have CapabilityGossipKeys.
 	GossipKeys GossipKeys `json:"gossip_keys,omitzero"`
 	// Backups is zero until a member claims a backup, or a backup is requested. From then on, all

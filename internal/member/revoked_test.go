@@ -2,132 +2,142 @@ package member
 
 import (
 	"context"
-	"fmt"
-	"maps"
+	"encoding/json"
 	"testing"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
+	"github.com/ringd/ringd/internal/testing/wait"
+	"github.com/ringd/ringd/ring"
 )
 
-// A feedReader is a running stream of a feed. It returns when it has the key, or the stream's error.
-type feedReader func(key string) error
-
-// openFeeds opens both kinds of streams on a bucket of the type "followed".
-func openFeeds(ctx context.Context, t *testing.T, conn *grpc.ClientConn, bucket string) map[string]feedReader {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	t.Cleanup(cancel)
-	alone, err := ringdv1.NewFeedsClient(conn).Changes(ctx, &ringdv1.ChangesRequest{BucketType: "followed", Bucket: []byte(bucket)})
-	must(t, err)
-	group, err := ringdv1.NewFeedsClient(conn).GroupChanges(ctx)
-	must(t, err)
-	must(t, group.Send(&ringdv1.GroupChangesRequest{Join: &ringdv1.GroupChangesRequest_Join{BucketType: "followed", Bucket: []byte(bucket), Group: "g"}}))
-	reader := func(receive func() (*ringdv1.ChangesResponse, error), acknowledge func()) feedReader {
-		return func(key string) error {
-			for {
-				batch, err := receive()
-				if err != nil {
-					return err
-				}
-				acknowledge()
-				for _, c := range batch.Changes {
-					if string(c.Key) == key {
-						return nil
-					}
-				}
-			}
-		}
-	}
-	return map[string]feedReader{
-		"a reader of " + bucket: reader(alone.Recv, func() {}),
-		"a group of " + bucket:  reader(group.Recv, func() { _ = group.Send(new(ringdv1.GroupChangesRequest)) }), // Recv tells the error
-	}
+func whoAmI(ctx context.Context, conn *grpc.ClientConn) error {
+	return errOf(ringdv1.NewAccountsClient(conn).WhoAmI(ctx, &ringdv1.WhoAmIRequest{}))
 }
 
-// Running feeds end when their user loses a right, even if nothing is written. They deliver no later write.
-func TestFeedsEndWithEachLossOfTheirRights(t *testing.T) {
+// nextMillisecond waits until a certificate would be later than all that has happened.
+func nextMillisecond(t *testing.T) {
+	now := time.Now().UnixMilli()
+	wait.Until(t, "the clock moves on", func() bool { return time.Now().UnixMilli() > now })
+}
+
+func TestRemovedUserStaysOut(t *testing.T) {
 	t.Parallel()
 	s, ctx := startSecured(t), t.Context()
-	followed := &ringdv1.BucketType{Name: "followed", FeedRetention: durationpb.New(time.Hour)}
-	must(t, errOf(ringdv1.NewAdminClient(s.admin).CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: followed})))
-	put := func(t *testing.T, bucket, key string) {
-		must(t, errOf(ringdv1.NewKVClient(s.admin).Put(ctx, &ringdv1.PutRequest{Key: &ringdv1.Key{BucketType: "followed", Bucket: []byte(bucket), Key: []byte(key)}})))
-	}
-	rangeOf := func(user string) *ringdv1.Range {
-		return &ringdv1.Range{BucketType: "followed", Bucket: []byte(user), Prefix: true}
-	}
-	revoke := func(user string, action ringdv1.Action) error {
-		return errOf(s.accounts.Revoke(ctx, &ringdv1.RevokeRequest{User: user, Actions: []ringdv1.Action{action}, Range: rangeOf(user)}))
-	}
-	setPassword := func(user, password string, keepOld time.Duration) error {
-		return errOf(s.accounts.SetPassword(ctx, &ringdv1.SetPasswordRequest{Name: user, Password: password, KeepOld: durationpb.New(keepOld)}))
-	}
-	for user, c := range map[string]struct {
-		lose func(user string) error
-		want codes.Code
-	}{
-		"no-read": {func(user string) error { return revoke(user, toRead) }, codes.PermissionDenied},
-		"no-list": {func(user string) error { return revoke(user, toList) }, codes.PermissionDenied},
-		"removed": {func(user string) error {
-			return errOf(s.accounts.RemoveUser(ctx, &ringdv1.RemoveUserRequest{Name: user}))
-		}, codes.Unauthenticated},
-		"new-password": {func(user string) error { return setPassword(user, "second secret", 0) }, codes.Unauthenticated},
+	open, old := s.newUser(t, "shop", nil), s.ca.ClientDir("shop")
+	must(t, whoAmI(ctx, open))
+	before, err := s.accounts.ExportAccounts(ctx, &ringdv1.ExportAccountsRequest{})
+	must(t, err)
+	must(t, errOf(s.accounts.RemoveUser(ctx, &ringdv1.RemoveUserRequest{Name: "shop"})))
+
+	imported, err := s.accounts.ImportAccounts(ctx, &ringdv1.ImportAccountsRequest{Accounts: before.Accounts, SkipRemoved: true})
+	must(t, err)
+	equal(t, "users that the import leaves out", len(imported.UsersRemoved), 1)
+
+	nextMillisecond(t)
+	must(t, whoAmI(ctx, s.newUser(t, "shop", nil)))
+	refusedWith(t, whoAmI(ctx, open), codes.Unauthenticated, "is revoked")
+	refusedWith(t, whoAmI(ctx, connectWith(t, s.Member, old)), codes.Unauthenticated, "is revoked")
+}
+
+func TestGrantsEndWithTheirBucketType(t *testing.T) {
+	t.Parallel()
+	s, ctx := startSecured(t), t.Context()
+	cache := s.State().BucketTypes["default"]
+	cache.Name = "cache"
+	create := func(ctx context.Context) error { return s.Apply(ctx, state.Command{CreateBucketType: &cache}) }
+	must(t, create(ctx))
+	kv := ringdv1.NewKVClient(s.newUser(t, "shop", &ringdv1.Range{BucketType: "cache"}, toRead))
+	must(t, errOf(s.accounts.Grant(ctx, &ringdv1.GrantRequest{User: "shop", Actions: []ringdv1.Action{toRead}, Range: oneBucket("b")})))
+	get := &ringdv1.GetRequest{Key: &ringdv1.Key{BucketType: "cache", Bucket: []byte("b"), Key: []byte("k")}}
+	must(t, errOf(kv.Get(ctx, get)))
+
+	must(t, s.Apply(ctx, state.Command{DeleteBucketType: &state.DeleteBucketType{Name: "cache"}}))
+	equal(t, "grants after the deletion", len(s.State().AccountSet().Users["shop"].Grants), 1)
+	wait.For(t, "the name is free", create)
+	refusedWith(t, errOf(kv.Get(ctx, get)), codes.PermissionDenied, "no grant")
+	must(t, errOf(kv.Get(ctx, &ringdv1.GetRequest{Key: keyInBucket("b")})))
+}
+
+// joining returns the configuration of a further member, with the certificate in tlsDir.
+func (s securedMember) joining(t *testing.T, name, tlsDir string) Config {
+	c := securedConfig(t, s.ca, name, s.Endpoints().GRPC)
+	c.TLS.Dir = tlsDir
+	return c
+}
+
+// checkRevoked checks that the certificate in tlsDir opens neither the service of clients nor that of members.
+func (s securedMember) checkRevoked(t *testing.T, name, tlsDir string) {
+	t.Helper()
+	refusedWith(t, whoAmI(t.Context(), connectWith(t, s.Member, tlsDir)), codes.Unauthenticated, "is revoked")
+	id, clusterID := ring.MemberID{1}, s.State().ClusterID
+	hello := &peerpb.Hello{Member: id[:], WireMin: wire.VersionMin, WireMax: wire.VersionMax}
+	for kind, call := range map[string]map[string]any{
+		"state": {"from": id, "cluster": clusterID},
+		"join":  {"from": id, "member": state.Member{ID: id, Name: name}},
 	} {
-		t.Run(user, func(t *testing.T) {
-			t.Parallel()
-			conn, login := s.newUser(t, user, rangeOf(user), toRead, toList, toWrite), t.Context()
-			if user == "new-password" {
-				must(t, setPassword(user, "first secret", 0))
-				conn, login = s.as(t, ""), withPassword(t, user, "first secret")
-			}
-			busy, idle := user+"-busy", user+"-idle"
-			readers := make(map[string]feedReader)
-			for _, bucket := range []string{busy, idle} {
-				maps.Copy(readers, openFeeds(login, t, conn, bucket))
-			}
-			for _, key := range []string{"first", "after a change that takes no right away"} {
-				put(t, busy, key)
-				put(t, idle, key)
-				for _, awaitKey := range readers {
-					must(t, awaitKey(key))
-				}
-				if key == "first" {
-					must(t, revoke(user, toWrite))
-				}
-			}
-			must(t, c.lose(user))
-			put(t, busy, "secret")
-			for name, awaitKey := range readers {
-				err := awaitKey("secret")
-				equal(t, fmt.Sprint(name, " ends with ", err), status.Code(err), c.want)
-			}
-		})
+		body, err := json.Marshal(call)
+		must(t, err)
+		answer, err := peerpb.NewPeerClient(connectWith(t, s.Member, tlsDir)).Control(t.Context(),
+			&peerpb.ControlRequest{Hello: hello, Kind: kind, Body: body})
+		must(t, err)
+		var decoded struct{ Error struct{ Message string } }
+		must(t, json.Unmarshal(answer.Body, &decoded))
+		says(t, textError(decoded.Error.Message), "is revoked")
+	}
+	for method, first := range map[string]any{
+		peerpb.Peer_Exchange_FullMethodName: &peerpb.Frame{Hello: hello},
+		peerpb.Peer_Raft_FullMethodName:     &peerpb.Bytes{Hello: hello},
+	} {
+		says(t, connectWith(t, s.Member, tlsDir).Invoke(t.Context(), method, first, new(peerpb.Frame)), "is revoked")
 	}
 }
 
-// The user who restores the accounts would otherwise lose the role, or get an old password.
-func TestAnImportLeavesItsCallerAlone(t *testing.T) {
+type textError string
+
+func (e textError) Error() string { return string(e) }
+
+// The member that leaves is one of two voters, so the cluster needs it until raft has dropped it.
+func TestCertificateEndsWithItsMember(t *testing.T) {
 	t.Parallel()
-	s, ctx := startSecured(t), t.Context()
-	restorer := ringdv1.NewAccountsClient(s.newUser(t, "restorer", nil))
-	s.newUser(t, "other", nil)
-	export, err := s.accounts.ExportAccounts(ctx, &ringdv1.ExportAccountsRequest{})
-	must(t, err)
-	for _, user := range []string{"restorer", "other"} {
-		must(t, errOf(s.accounts.GrantRole(ctx, &ringdv1.GrantRoleRequest{User: user, Role: "admin"})))
+	s := startSecured(t)
+	old := s.ca.MemberDir("b")
+	config := s.joining(t, "b", old)
+	b := startConfig(t, config)
+	wait.Until(t, "both members vote", func() bool { return len(s.node.Voters()) == 2 })
+	commitAll(t, s.Member, map[ring.MemberID]state.Change{b.dir.ID(): {Join: true}})
+	commitAll(t, s.Member, map[ring.MemberID]state.Change{b.dir.ID(): {Leave: true}})
+	equal(t, "why the member ends", receive(t, "the end of the member", b.Failed()), cluster.ErrLeft)
+	stop(t, b)
+	wait.Until(t, "raft has dropped the member", func() bool { return len(s.node.Voters()) == 1 })
+	s.checkRevoked(t, "b", old)
+	equal(t, "a restart learns that the member is out", IsOut(errOf(Start(t.Context(), config))), true)
+
+	nextMillisecond(t)
+	startConfig(t, s.joining(t, "b", s.ca.MemberDir("b")))
+	s.checkRevoked(t, "b", old)
+}
+
+func TestOnlyAnOperatorRevokesAGatewaysCertificate(t *testing.T) {
+	t.Parallel()
+	s := startSecured(t)
+	own, shared := s.ca.MemberDir("front"), s.ca.MemberDir("fr*")
+	run := func(tlsDir string) {
+		config := s.joining(t, "front", tlsDir)
+		config.Role = state.RoleGateway
+		stop(t, startConfig(t, config))
 	}
-	for _, step := range []struct {
-		overwrite bool
-		want      string
-	}{{false, "[admin other restorer] [admin] [admin]"}, {true, "[restorer] [admin] []"}} {
-		done, err := restorer.ImportAccounts(ctx, &ringdv1.ImportAccountsRequest{Accounts: export.Accounts, Overwrite: step.overwrite})
-		must(t, err)
-		users := s.State().AccountSet().Users
-		equal(t, "the kept users, and the roles of two", fmt.Sprint(done.UsersKept, users["restorer"].Roles, users["other"].Roles), step.want)
-	}
+	run(own)
+	run(own) // The cluster removes the former gateway by itself.
+	must(t, errOf(api.NewAdmin(s.Member).RemoveMember(t.Context(), &ringdv1.RemoveMemberRequest{Member: "front"})))
+	s.checkRevoked(t, "front", own)
+	run(shared)
 }

@@ -180,7 +180,7 @@ func fromProgram(t *testing.T, v *testCaller, op operation) error {
 	}
 	if !op.method.IsStreamingServer() {
 		accounts := func() (account.Set, error) { return v.State().AccountSet(), nil }
-		ctx := request.WithCaller(t.Context(), (&guard.Guard{Accounts: accounts}).Caller(guard.Credentials{TLS: true, User: v.user}))
+		ctx := request.WithCaller(t.Context(), (&guard.Guard{Accounts: accounts}).Caller(guard.Credentials{TLS: true, Certificate: certs.Identity{User: v.user}}))
 		return v.servers.Local().Invoke(ctx, request.FullName(op.method), op.request, newMessage(t, op.method.Output()))
 	}
 	conn, err := grpc.NewClient("passthrough:///", grpc.WithTransportCredentials(insecure.NewCredentials()),

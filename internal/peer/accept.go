@@ -118,7 +118,7 @@ func (s *session) admit(caller context.Context, first *peerpb.Hello) error {
 		err = fmt.Errorf("%w: the peer connected without gRPC, which wire version %d does not support", wire.ErrMalformed, h.wire)
 	}
 	if err == nil {
-		err = t.checkIncoming(caller, h)
+		err = t.checkStreamDialer(caller, h)
 	}
 	if err == nil {
 		err = t.checkMembers(h)

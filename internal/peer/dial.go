@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -42,7 +43,8 @@ func (c *TLS) verifyCert(
 ) (*verifiedCert, error) {
 	until, err := bundle.ValidUntil(chain, usage)
 	if err == nil {
-		err = certs.NamedBy(chain[0]).CheckMember(c.NameOf(id))
+		named := certs.NamedBy(chain[0])
+		err = cmp.Or(named.CheckMember(c.NameOf(id)), c.checkNotRevoked(id, named))
 	}
 	return &verifiedCert{bundle, chain, until}, err
 }

@@ -196,7 +196,7 @@ func (t *Transport) checkRaftAnswer(answer *peerpb.Hello, to raftTarget) (hello,
 func (t *Transport) checkRaftDialer(caller context.Context, first *peerpb.Hello, log string) (hello, error) {
 	h, err := t.parseHello(first)
 	if err == nil {
-		err = t.checkIncoming(caller, h)
+		err = t.checkStreamDialer(caller, h)
 	}
 	if err == nil {
 		err = t.checkOther(h)

@@ -21,6 +21,26 @@ type TLS struct {
 	// NameOf returns a member's name in the cluster state. It returns "" for a member that is not
 	// known yet, and then the certificate of any member will do.
 	NameOf func(ring.MemberID) string
+	// CheckNotRevoked, if set, returns an error if a certificate is revoked for the given member, whose
+	// id may be zero. Incoming control calls are left to Handler.Control, so that it can tell a removed
+	// member to stop.
+	CheckNotRevoked func(ring.MemberID, certs.Identity) error
+}
+
+func (c *TLS) checkNotRevoked(id ring.MemberID, named certs.Identity) error {
+	if c == nil || c.CheckNotRevoked == nil {
+		return nil
+	}
+	return c.CheckNotRevoked(id, named)
+}
+
+// checkStreamDialer is like checkIncoming, but also refuses a revoked certificate.
+func (t *Transport) checkStreamDialer(ctx context.Context, h hello) error {
+	state, _ := tlsOf(ctx)
+	if err := t.config.TLS.checkNotRevoked(h.member, certs.Identify(state)); err != nil {
+		return tlsError{err}
+	}
+	return t.checkIncoming(ctx, h)
 }
 
 // CheckCaller returns an ErrTLS unless the caller of a gRPC call may act as the member with the

@@ -133,7 +133,7 @@ func (s *topicsServer) serve(ctx context.Context, stream peerpb.PeerTopics_LinkS
 	}
 	h, err := t.parseHello(first.GetHello())
 	if err == nil {
-		err = t.checkIncoming(ctx, h)
+		err = t.checkStreamDialer(ctx, h)
 	}
 	if err == nil {
 		err = t.admitTopics(h, l)

@@ -1858,7 +1858,9 @@ type ImportAccountsRequest struct {
 	// accounts is that of ExportAccountsResponse.
 	Accounts []byte `protobuf:"bytes,1,opt,name=accounts,proto3" json:"accounts,omitempty"`
 	// overwrite replaces users and roles that exist already, except the calling user. Without it, they stay as they are.
-	Overwrite     bool `protobuf:"varint,2,opt,name=overwrite,proto3" json:"overwrite,omitempty"`
+	Overwrite bool `protobuf:"varint,2,opt,name=overwrite,proto3" json:"overwrite,omitempty"`
+	// skip_removed leaves out the users that were removed from this cluster. It remembers the last 500.
+	SkipRemoved   bool `protobuf:"varint,3,opt,name=skip_removed,json=skipRemoved,proto3" json:"skip_removed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1907,14 +1909,23 @@ func (x *ImportAccountsRequest) GetOverwrite() bool {
 	return false
 }
 
+func (x *ImportAccountsRequest) GetSkipRemoved() bool {
+	if x != nil {
+		return x.SkipRemoved
+	}
+	return false
+}
+
 type ImportAccountsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// users and roles count what was added or replaced.
 	Users uint32 `protobuf:"varint,1,opt,name=users,proto3" json:"users,omitempty"`
 	Roles uint32 `protobuf:"varint,2,opt,name=roles,proto3" json:"roles,omitempty"`
 	// users_kept and roles_kept name those that existed already and were not replaced.
-	UsersKept     []string `protobuf:"bytes,3,rep,name=users_kept,json=usersKept,proto3" json:"users_kept,omitempty"`
-	RolesKept     []string `protobuf:"bytes,4,rep,name=roles_kept,json=rolesKept,proto3" json:"roles_kept,omitempty"`
+	UsersKept []string `protobuf:"bytes,3,rep,name=users_kept,json=usersKept,proto3" json:"users_kept,omitempty"`
+	RolesKept []string `protobuf:"bytes,4,rep,name=roles_kept,json=rolesKept,proto3" json:"roles_kept,omitempty"`
+	// users_removed names those that skip_removed has left out.
+	UsersRemoved  []string `protobuf:"bytes,5,rep,name=users_removed,json=usersRemoved,proto3" json:"users_removed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1973,6 +1984,13 @@ func (x *ImportAccountsResponse) GetUsersKept() []string {
 func (x *ImportAccountsResponse) GetRolesKept() []string {
 	if x != nil {
 		return x.RolesKept
+	}
+	return nil
+}
+
+func (x *ImportAccountsResponse) GetUsersRemoved() []string {
+	if x != nil {
+		return x.UsersRemoved
 	}
 	return nil
 }
@@ -2164,17 +2182,19 @@ const file_ringd_v1_accounts_proto_rawDesc = "" +
 	"\baccounts\x18\x01 \x01(\fB\x04\x88\x90\x1c\x01R\baccounts\x12\x18\n" +
 	"\aenabled\x18\x02 \x01(\bR\aenabled\x12\x14\n" +
 	"\x05users\x18\x03 \x01(\rR\x05users\x12\x14\n" +
-	"\x05roles\x18\x04 \x01(\rR\x05roles\"W\n" +
+	"\x05roles\x18\x04 \x01(\rR\x05roles\"z\n" +
 	"\x15ImportAccountsRequest\x12 \n" +
 	"\baccounts\x18\x01 \x01(\fB\x04\x88\x90\x1c\x01R\baccounts\x12\x1c\n" +
-	"\toverwrite\x18\x02 \x01(\bR\toverwrite\"\x82\x01\n" +
+	"\toverwrite\x18\x02 \x01(\bR\toverwrite\x12!\n" +
+	"\fskip_removed\x18\x03 \x01(\bR\vskipRemoved\"\xa7\x01\n" +
 	"\x16ImportAccountsResponse\x12\x14\n" +
 	"\x05users\x18\x01 \x01(\rR\x05users\x12\x14\n" +
 	"\x05roles\x18\x02 \x01(\rR\x05roles\x12\x1d\n" +
 	"\n" +
 	"users_kept\x18\x03 \x03(\tR\tusersKept\x12\x1d\n" +
 	"\n" +
-	"roles_kept\x18\x04 \x03(\tR\trolesKept\"C\n" +
+	"roles_kept\x18\x04 \x03(\tR\trolesKept\x12#\n" +
+	"\rusers_removed\x18\x05 \x03(\tR\fusersRemoved\"C\n" +
 	"\x10LimitUserRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\twork_rate\x18\x02 \x01(\rR\bworkRate\"\x13\n" +

@@ -101,6 +101,7 @@ func issue(ca *CA, lifetime time.Duration, template *x509.Certificate) (Pair, er
 	signer := Pair{template, key}
 	if ca != nil {
 		signer = ca.Pair
+		template.URIs = append(template.URIs, issuedURI(now))
 		if now.After(ca.Cert.NotAfter) {
 			return Pair{}, fmt.Errorf("the CA expired at %s: make a new one", formatTime(ca.Cert.NotAfter))
 		}

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 )
 
 // A certificate names a member by a URI, because a CA puts no such URI into a certificate unless it
@@ -23,11 +24,13 @@ func memberURI(name string) *url.URL {
 	return &url.URL{Scheme: memberScheme, Host: memberHost, Path: path, RawPath: path}
 }
 
-// Identity is the subject of a certificate: members, a user, or nobody. At most one field is set.
+// Identity is the subject of a certificate: members, a user, or nobody. At most one of Members and User is set.
 type Identity struct {
 	// Members lists member names. A name that ends in "*" matches all names with that prefix.
 	Members []string
 	User    string
+	// Issued is when the certificate was issued, by the clock of its CA. It may be too early.
+	Issued time.Time
 }
 
 // Identify returns the identity in the peer's verified certificate, or the zero Identity if the
@@ -41,7 +44,7 @@ func Identify(state tls.ConnectionState) Identity {
 
 // NamedBy returns the identity that cert claims. It does not verify cert.
 func NamedBy(cert *x509.Certificate) Identity {
-	var id Identity
+	id := Identity{Issued: issuedAt(cert)}
 	for _, u := range cert.URIs {
 		if u.Scheme == memberScheme && u.Host == memberHost && len(u.Path) > 1 {
 			id.Members = append(id.Members, u.Path[1:])

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/audit"
+	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/access/password"
 	"github.com/ringd/ringd/replica"
 )
@@ -18,6 +19,8 @@ type Guard struct {
 	Accounts  func() (account.Set, error)
 	Passwords *password.Checker
 	Audit     *audit.Log
+	// CheckMember, if set, returns an error if the certificate of a member is revoked.
+	CheckMember func(certs.Identity) error
 
 	acts adminRateLimiter
 }
@@ -29,8 +32,8 @@ type Credentials struct {
 	TLS bool
 	// Authorization is the value of the "authorization" HTTP header or gRPC metadata.
 	Authorization string
-	// User or Member is the name in the connection's verified certificate, if it has one.
-	User, Member string
+	// Certificate is whom the connection's verified certificate names, if it has one.
+	Certificate certs.Identity
 }
 
 // Caller is the sender of one call. It is safe for concurrent use.

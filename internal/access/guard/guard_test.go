@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/audit"
+	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/access/password"
 	"github.com/ringd/ringd/replica"
 )
@@ -110,7 +111,7 @@ func TestRequests(t *testing.T) {
 		inbox := account.Range{Type: "t", Bucket: "inbox"}
 		w.change(account.Change{Grant: grantOf(account.Write, inbox)})
 		w.change(account.Change{Grant: grantOf(account.Write, mine)})
-		c, administer := w.Caller(Credentials{User: "u"}), account.Need{Action: account.Administer}
+		c, administer := w.Caller(Credentials{Certificate: certs.Identity{User: "u"}}), account.Need{Action: account.Administer}
 		for _, row := range []struct {
 			Request
 			want string
@@ -144,15 +145,15 @@ func TestLogins(t *testing.T) {
 		want, audited string
 	}{
 		"a password":                 {withPassword("u:first secret"), allowed, "|||"},
-		"a certificate":              {Credentials{User: "u"}, allowed, "|||"},
-		"a member":                   {Credentials{Member: "m", User: "absent"}, allowed, "member:m" + object + "allowed|logged in with a member's certificate"},
+		"a certificate":              {Credentials{Certificate: certs.Identity{User: "u"}}, allowed, "|||"},
+		"a member":                   {Credentials{Certificate: certs.Identity{Members: []string{"m"}, User: "absent"}}, allowed, "member:m" + object + "allowed|logged in with a member's certificate"},
 		"another user's password":    {withPassword("u:second secret"), stranger, "u" + object + "unauthenticated|the password is wrong"},
 		"no such user":               {withPassword("absent:first secret"), stranger, "absent" + object + "unauthenticated|there is no such user"},
 		"a user without a password":  {withPassword("none:"), stranger, "none" + object + "unauthenticated|the user has no password"},
 		"a password without TLS":     {with(withPassword("u:first secret"), func(c *Credentials) { c.TLS = false }), stranger, "u" + object + "unauthenticated|passwords are only"},
-		"a wrong password and a key": {with(withPassword("u:wrong"), func(c *Credentials) { c.User, c.Member = "admin", "m" }), stranger, "u" + object + "unauthenticated"},
-		"a certificate of nobody":    {Credentials{User: "absent"}, stranger, "absent" + object + "unauthenticated"},
-		"a user without a grant":     {Credentials{User: "none"}, denied, "none" + object + "denied"},
+		"a wrong password and a key": {with(withPassword("u:wrong"), func(c *Credentials) { c.Certificate = certs.Identity{User: "admin", Members: []string{"m"}} }), stranger, "u" + object + "unauthenticated"},
+		"a certificate of nobody":    {Credentials{Certificate: certs.Identity{User: "absent"}}, stranger, "absent" + object + "unauthenticated"},
+		"a user without a grant":     {Credentials{Certificate: certs.Identity{User: "none"}}, denied, "none" + object + "denied"},
 	} {
 		inWorld(t, func(w *world) {
 			w.change(account.Change{CreateUser: &account.CreateUser{Name: "none"}})
@@ -173,7 +174,7 @@ func TestACallerFollowsTheAccounts(t *testing.T) {
 		return account.Change{SetPassword: &account.SetPassword{User: "u", Password: h}}
 	}
 	inWorld(t, func(w *world) {
-		byPassword, byCertificate := w.Caller(withPassword("u:first secret")), w.Caller(Credentials{User: "u"})
+		byPassword, byCertificate := w.Caller(withPassword("u:first secret")), w.Caller(Credentials{Certificate: certs.Identity{User: "u"}})
 		for i, step := range []struct {
 			account.Change
 			byPassword, byCertificate string
@@ -220,7 +221,7 @@ func TestALoginEndsWithTheOldPassword(t *testing.T) {
 
 func TestNothingIsAllowedWhileTheAccountsAreUnknown(t *testing.T) {
 	inWorld(t, func(w *world) {
-		c := w.Caller(Credentials{User: "u"})
+		c := w.Caller(Credentials{Certificate: certs.Identity{User: "u"}})
 		w.wants("before", c, readMine, allowed)
 		w.unknown = errors.New("starting")
 		for _, w.accounts = range []account.Set{w.accounts, {}} {
@@ -236,7 +237,7 @@ func TestActsAreLimitedForEachUser(t *testing.T) {
 		// acts returns how many of many acts are admitted. Each comes with a call of its own.
 		acts := func(user string) (admitted int) {
 			for range 2 * actsMax {
-				c := w.Caller(Credentials{User: user})
+				c := w.Caller(Credentials{Certificate: certs.Identity{User: user}})
 				if w.check(c.Check(t.Context(), Request{AnyUser: true})); c.AdmitAct() == nil {
 					admitted++
 				}

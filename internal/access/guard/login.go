@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/audit"
@@ -57,11 +58,14 @@ type login struct {
 }
 
 // identity returns the login's account, and whether the login is still valid.
-func (l *login) identity(accounts account.Set) (Identity, bool) {
+func (c *Caller) identity(l *login, accounts account.Set) (Identity, bool) {
 	u, ok := accounts.Users[l.name]
 	switch l.method {
 	case ByMemberCertificate:
-		u, ok = memberUser, true
+		u = memberUser
+		ok = c.checkMemberCertificate() == nil
+	case ByCertificate:
+		ok = c.checkUserCertificate(accounts) == nil
 	case ByPassword:
 		// The first comparison spares most requests the cost of reading the clock.
 		ok = ok && (l.matched == u.Password || u.Passwords(clock.Wall()).Has(l.matched))
@@ -72,7 +76,7 @@ func (l *login) identity(accounts account.Set) (Identity, bool) {
 // Identity returns who the caller is. It returns false unless the caller has logged in, and the login is still valid.
 func (c *Caller) Identity(accounts account.Set) (Identity, bool) {
 	if l := c.login.Load(); l != nil {
-		return l.identity(accounts)
+		return c.identity(l, accounts)
 	}
 	return Identity{}, false
 }
@@ -94,7 +98,7 @@ func (c *Caller) logIn(ctx context.Context, accounts account.Set, r Request) (Id
 		c.record(l.name, r, audit.Allowed, "logged in with a member's certificate")
 	}
 	c.login.Store(&l)
-	who, _ := l.identity(accounts)
+	who, _ := c.identity(&l, accounts)
 	return who, nil
 }
 
@@ -104,16 +108,35 @@ func (c *Caller) verify(ctx context.Context, accounts account.Set) (login, error
 	switch given := c.credentials; {
 	case given.Authorization != "":
 		return c.verifyPassword(ctx, accounts)
-	case given.Member != "":
-		return login{name: memberPrefix + given.Member, method: ByMemberCertificate}, nil
-	case given.User != "":
-		l := login{name: given.User, method: ByCertificate}
-		if _, ok := accounts.Users[l.name]; !ok {
-			return l, unauthenticated("the certificate names the user %.100q, and there is no such user", l.name)
-		}
-		return l, nil
+	case given.Certificate.IsMember():
+		name := memberPrefix + strings.Join(given.Certificate.Members, ",")
+		return login{name: name, method: ByMemberCertificate}, c.checkMemberCertificate()
+	case given.Certificate.User != "":
+		return login{name: given.Certificate.User, method: ByCertificate}, c.checkUserCertificate(accounts)
 	}
 	return login{}, unauthenticated("accounts are on: log in with a user name and a password, or with a client certificate")
+}
+
+func (c *Caller) checkMemberCertificate() error {
+	if c.guard.CheckMember == nil {
+		return nil
+	}
+	if err := c.guard.CheckMember(c.credentials.Certificate); err != nil {
+		return unauthenticated("%v", err)
+	}
+	return nil
+}
+
+func (c *Caller) checkUserCertificate(accounts account.Set) error {
+	name, issued := c.credentials.Certificate.User, c.credentials.Certificate.Issued
+	if !accounts.HasUser(name) {
+		return unauthenticated("the certificate names the user %.100q, and there is no such user", name)
+	}
+	if until, isRevoked := accounts.Revoked.Revokes(name, issued, accounts.HasUser); isRevoked {
+		return unauthenticated("the certificate of user %q is revoked, because it dates from %s, and a user was removed since: issue one that dates from after %s",
+			name, issued.UTC().Format(time.RFC3339), until.Format(time.RFC3339))
+	}
+	return nil
 }
 
 func (c *Caller) verifyPassword(ctx context.Context, accounts account.Set) (l login, err error) {

@@ -27,6 +27,8 @@ type Config struct {
 	Logger     *slog.Logger
 	// Audit, if set, is called for each refused or closed connection that is logged.
 	Audit func(from net.Addr, reason string)
+	// CheckMember, if set, returns an error if the certificate of a member is revoked.
+	CheckMember func(certs.Identity) error
 }
 
 // Acceptor carries out the handshakes of accepted connections. It is safe for concurrent use.

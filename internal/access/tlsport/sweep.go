@@ -18,6 +18,7 @@ type verifiedConn struct {
 	net.Conn
 	set    *verifiedConns
 	chain  []*x509.Certificate
+	named  certs.Identity
 	client clientCertificate
 
 	// Only Sweep uses these fields.
@@ -40,6 +41,8 @@ type verifiedConns struct {
 	mu struct {
 		sync.Mutex
 		conns map[*verifiedConn]bool
+		// newestIssued is the latest time of issue among the certificates of all connections so far.
+		newestIssued time.Time
 	}
 }
 
@@ -50,6 +53,9 @@ func (s *verifiedConns) add(c *verifiedConn) {
 		s.mu.conns = make(map[*verifiedConn]bool)
 	}
 	s.mu.conns[c] = true
+	if c.named.Issued.After(s.mu.newestIssued) {
+		s.mu.newestIssued = c.named.Issued
+	}
 }
 
 func (s *verifiedConns) remove(c *verifiedConn) {
@@ -64,27 +70,30 @@ func (s *verifiedConns) all() []*verifiedConn {
 	return slices.Collect(maps.Keys(s.mu.conns))
 }
 
+// NewestIssued returns the latest time of issue among the certificates that callers have presented.
+func (a *Acceptor) NewestIssued() time.Time {
+	a.verified.mu.Lock()
+	defer a.verified.mu.Unlock()
+	return a.verified.mu.newestIssued
+}
+
 // register makes Sweep watch a connection whose handshake has verified chain.
 func (a *Acceptor) register(c *verifiedConn, chain []*x509.Certificate, now time.Time) {
 	c.chain = chain
+	c.named = certs.NamedBy(chain[0])
 	c.client = clientCertificateOf(chain[0])
 	a.noteHandshake(c, now)
 	a.verified.add(c)
 }
 
 // Sweep closes the connections whose certificates have been invalid for certs.Grace, because they
-// expired or their CA is no longer trusted. It also updates ExpiringClients. Only one goroutine may
-// call it, and only if the member has TLS.
+// expired, their member was removed, or their CA is no longer trusted. It also updates ExpiringClients.
+// Only one goroutine may call it, and only if the member has TLS.
 func (a *Acceptor) Sweep(now time.Time) {
 	bundle := a.config.Source.Current()
 	for _, c := range a.verified.all() {
 		a.noteOpen(c, now)
-		if c.bundle == bundle && now.Before(c.validUntil) {
-			continue
-		}
-		until, err := bundle.ValidUntil(c.chain, x509.ExtKeyUsageClientAuth)
-		c.bundle, c.validUntil = bundle, until
-		switch {
+		switch err := a.verifyAgain(c, bundle, now); {
 		case err == nil:
 			c.invalidSince = time.Time{}
 		case c.invalidSince.IsZero():
@@ -95,4 +104,16 @@ func (a *Acceptor) Sweep(now time.Time) {
 		}
 	}
 	a.expiring.forget(now)
+}
+
+// verifyAgain returns an error if the certificate of c is no longer valid.
+func (a *Acceptor) verifyAgain(c *verifiedConn, bundle *certs.Bundle, now time.Time) (err error) {
+	if c.bundle != bundle || !now.Before(c.validUntil) {
+		c.bundle = bundle
+		c.validUntil, err = bundle.ValidUntil(c.chain, x509.ExtKeyUsageClientAuth)
+	}
+	if err == nil && c.named.IsMember() && a.config.CheckMember != nil {
+		return a.config.CheckMember(c.named)
+	}
+	return err
 }

@@ -57,12 +57,13 @@ func OpenAccess(c AccessConfig) (*AccessControl, error) {
 		return nil, fmt.Errorf("--audit-log: %w", err)
 	}
 	a := &AccessControl{config: c}
-	a.guard = &guard.Guard{Accounts: a.enforcedAccounts, Passwords: c.Passwords, Audit: log}
+	a.guard = &guard.Guard{Accounts: a.enforcedAccounts, Passwords: c.Passwords, Audit: log, CheckMember: a.checkNotRevoked}
 	a.acceptor = tlsport.New(tlsport.Config{
-		Source:     c.Certs,
-		AllowPlain: c.AllowPlain,
-		Logger:     c.Logger,
-		Audit:      a.auditTLS,
+		Source:      c.Certs,
+		AllowPlain:  c.AllowPlain,
+		Logger:      c.Logger,
+		Audit:       a.auditTLS,
+		CheckMember: a.checkNotRevoked,
 	})
 	if c.Certs != nil {
 		event.TLSOn.Report(c.Logger, "tls", c.Certs.Current())

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"net/http"
 	"net/netip"
-	"strings"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
@@ -54,8 +53,7 @@ func httpCaller(g *guard.Guard, r *http.Request) *guard.Caller {
 
 // credentialsOf returns the user or the member that the certificate of a TLS connection names.
 func credentialsOf(connection tls.ConnectionState) guard.Credentials {
-	id := certs.Identify(connection)
-	return guard.Credentials{TLS: true, User: id.User, Member: strings.Join(id.Members, ",")}
+	return guard.Credentials{TLS: true, Certificate: certs.Identify(connection)}
 }
 
 // guarded wraps an HTTP handler so that it serves only callers that the given access rule allows.

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/ringd/ringd/internal/access/audit"
+	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
@@ -51,11 +52,13 @@ func (a *AccessControl) remindOfTLS() {
 }
 
 // PeerTLS returns the configuration of TLS between members, or nil without TLS.
-func (a *AccessControl) PeerTLS(nameOf func(ring.MemberID) string) *peer.TLS {
+func (a *AccessControl) PeerTLS(
+	nameOf func(ring.MemberID) string, checkNotRevoked func(ring.MemberID, certs.Identity) error,
+) *peer.TLS {
 	if a.config.Certs == nil {
 		return nil
 	}
-	return &peer.TLS{Source: a.config.Certs, AllowPlain: a.config.AllowPlain, NameOf: nameOf}
+	return &peer.TLS{Source: a.config.Certs, AllowPlain: a.config.AllowPlain, NameOf: nameOf, CheckNotRevoked: checkNotRevoked}
 }
 
 // checkTLS refuses a call without TLS if TLS is required. It also refuses a non-member's call to

@@ -431,7 +431,7 @@ var coreRows = []row{
 	{
 		folder: "internal/access/guard", clock: true,
 		why:     "guard decides about the requests of every front end, so it knows none of their messages",
-		within:  []string{"cluster/account", "replica", "internal/access/audit", "internal/access/password", "internal/base/clock"},
+		within:  []string{"cluster/account", "replica", "internal/access/audit", "internal/access/certs", "internal/access/password", "internal/base/clock"},
 		outside: []string{xrate},
 	},
 	{

@@ -129,7 +129,8 @@ func userRemoveCommand(ctl *cli.Session) *cobra.Command {
 		Use:     "remove NAME",
 		Aliases: []string{"delete"},
 		Short:   "Remove a user",
-		Long:    `remove removes a user. Members refuse it from then on, on open connections too.`,
+		Long: `remove removes a user. Members refuse it from then on, on open connections too.
+Its certificates are revoked, so a later user of that name needs a new one.`,
 		Example: `  ringctl user remove alice`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
