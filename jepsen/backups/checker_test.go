@@ -18,6 +18,7 @@ const endRounding = time.Second
 
 // backup is a line of "ringctl backup list".
 type backup struct {
+	Cluster        string
 	Number         int
 	Kind           string
 	Started, Ended time.Time
@@ -109,10 +110,10 @@ func (w *world) check(when string) {
 }
 
 // restore restores the ledger's bucket under a new name, and returns its keys, also after an error.
-func (w *world) restore(choice ...string) (map[string][]string, error) {
+func (w *world) restore(cluster string, choice ...string) (map[string][]string, error) {
 	w.restores++
 	into := fmt.Sprint("restored-", w.restores)
-	_, err := w.ctl(slices.Concat([]string{"--addr", w.target.addr, "restore"}, w.place, choice, []string{"--bucket", bucket, "--into", into})...)
+	_, err := w.ctl(slices.Concat([]string{"--addr", w.target.addr, "restore", "--from-cluster", cluster}, w.place, choice, []string{"--bucket", bucket, "--into", into})...)
 	restored, errRead := w.target.read(w.t.Context(), into)
 	w.must(errRead)
 	if err != nil && strings.Contains(err.Error(), "not in the backup") {
@@ -124,7 +125,7 @@ func (w *world) restore(choice ...string) (map[string][]string, error) {
 // judge restores a backup, and demands its promise.
 func (w *world) judge(when string, b *backup) {
 	w.t.Helper()
-	if restored, err := w.restore("--number", fmt.Sprint(b.Number)); err != nil {
+	if restored, err := w.restore(b.Cluster, "--number", fmt.Sprint(b.Number)); err != nil {
 		w.t.Errorf("%s: %v: %v", when, b, err)
 	} else {
 		w.report(when+": "+b.String(), w.ledger.judge(restored, b.Started, b.Ended))
@@ -149,7 +150,7 @@ func (w *world) checkBefore(when string, listed listing, limit time.Time) {
 		}
 	}
 	what := when + ": --before " + limit.Format(time.StampMilli)
-	if restored, err := w.restore("--before", limit.Format(time.RFC3339Nano)); err == nil {
+	if restored, err := w.restore(listed.Backups[0].Cluster, "--before", limit.Format(time.RFC3339Nano)); err == nil {
 		w.report(what, w.ledger.judge(restored, start, limit))
 	} else if !mayRefuse || len(restored) > 0 {
 		w.t.Errorf("%s restores %d keys: %v", what, len(restored), err)

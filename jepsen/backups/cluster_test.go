@@ -99,7 +99,7 @@ func (c *cluster) backUp() (b *backup) {
 func (c *cluster) restore(b *backup, flags ...string) string {
 	c.t.Helper()
 	state := filepath.Join(c.t.TempDir(), "state")
-	r := c.runCtl(slices.Concat(c.addressed("restore", "--number", fmt.Sprint(b.Number), "--state", state), c.place, flags))
+	r := c.runCtl(slices.Concat(c.addressed("restore", "--from-cluster", b.Cluster, "--number", fmt.Sprint(b.Number), "--state", state), c.place, flags))
 	if r.Err != nil {
 		c.t.Fatalf("restoring %v %v: %v", b, flags, r.Err)
 	}

@@ -89,7 +89,7 @@ func damageParts(w *world) {
 		w.must(damage.do(w.t.Context(), parts[0]))
 		for _, b := range spoiled {
 			w.spoiled[b.Number] = true
-			if restored, err := w.restore("--number", fmt.Sprint(b.Number)); err == nil || len(restored) > 0 {
+			if restored, err := w.restore(b.Cluster, "--number", fmt.Sprint(b.Number)); err == nil || len(restored) > 0 {
 				w.t.Errorf("a part %s, and %v restores %d keys: %v", damage.name, b, len(restored), err)
 			}
 		}

@@ -1,6 +1,7 @@
 package everything
 
 import (
+	"path/filepath"
 	"strings"
 
 	"github.com/ringd/ringd/internal/testing/proctest"
@@ -38,7 +39,7 @@ func moveToNewSite(w *world) {
 	backup := w.t.TempDir()
 	old.ctl("backup", backup)
 	for _, name := range restored {
-		w.ctl("restore", backup, "--bucket-type", name)
+		w.ctl("restore", filepath.Join(backup, "000001-full.ringbackup"), "--bucket-type", name)
 	}
 	w.ctl("site", "unlink", "old")
 	for _, m := range old.Members {

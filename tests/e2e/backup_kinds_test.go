@@ -34,7 +34,7 @@ func TestEveryKindOfDataIsCopied(t *testing.T) {
 	t.Run("restore", func(t *testing.T) {
 		to := newSite(t, 1, 16)
 		to.equal("first restore", to.copy("restore", dir), fmt.Sprint(copied{Written: saved.Records}))
-		to.equal("second restore", to.copy("restore", dir), fmt.Sprint(copied{Equal: saved.Records}))
+		to.equal("second restore", to.copy("restore", dir, from.origin()), fmt.Sprint(copied{Equal: saved.Records}))
 		to.equal("data", to.readEveryKind(), want)
 		to.equal("has the setting", strings.Contains(to.run("settings"), " 77 "), "true")
 		to.equal("has the default TTL", strings.Contains(to.run("bucket-type", "list", "-o", "json"), "3600000s"), "true")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -211,6 +212,12 @@ func TestRestoreCompletesALargeKey(t *testing.T) {
 	s.equal("all siblings are back", slices.Equal(s.values(b, "k"), want), "true")
 }
 
+// origin returns the flag that chooses the backups of this site.
+func (s site) origin() string {
+	id := regexp.MustCompile(`"cluster_id": *"([^"]+)"`).FindStringSubmatch(s.run("status", "-o", "json"))[1]
+	return "--from-cluster=" + id
+}
+
 func TestBackupHasUsers(t *testing.T) {
 	t.Parallel()
 	ca, dir, password := proctest.NewCA(t), t.TempDir(), filepath.Join(t.TempDir(), "password")
@@ -227,12 +234,12 @@ func TestBackupHasUsers(t *testing.T) {
 	admin := to.with("--tls-dir", ca.ClientDir("admin"))
 	admin.run("restore", dir)
 	admin.agree("accounts enable")
-	// With --overwrite, shop gets its password back. The user who restores keeps the newer one.
+	// With --overwrite and --users, shop gets its password back. The user who restores keeps the newer one.
 	newer := filepath.Join(t.TempDir(), "password")
 	to.check(os.WriteFile(newer, []byte("a newer password"), 0o600))
 	admin.agree("user password admin --new-password-file " + newer)
 	admin.agree("user password shop --new-password-file " + newer)
-	admin.run("restore", dir, "--overwrite")
+	admin.run("restore", dir, "--overwrite", "--users", from.origin())
 	admin.run("user", "list", "--user", "admin", "--password-file", newer)
 
 	shop := to.with("--tls-ca", filepath.Join(to.Members[0].TLSDir, "ca.crt"), "--user", "shop", "--password-file", password)

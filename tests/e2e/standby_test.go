@@ -25,7 +25,7 @@ func TestWritesAtAStandby(t *testing.T) {
 	west(2, "delete open 17", "ringctl site open orders")
 	o.expect(0, `echo '{"key":"18","value":"v"}' > keys.jsonl; ringctl --cluster east backup saved`)
 	west(1, "import keys.jsonl --bucket open", "read-only")
-	west(1, "restore saved", "read-only")
+	west(1, "restore saved/000001-full.ringbackup", "read-only")
 	o.expect(0, "ringctl --cluster west site list", "orders (pull, read-only)")
 	o.replay(blocks["Writes at a standby"]...)
 

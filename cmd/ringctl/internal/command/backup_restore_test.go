@@ -125,6 +125,7 @@ func (e embedded) testRestoreOfALostCluster(dir string) {
 		return fmt.Sprint(strings.Contains(e.answerTo("bucket-type describe default"), "90000"),
 			slices.Contains(strings.Fields(e.answerTo("settings")), "777"), strings.Contains(e.answerTo("user list"), "saved"))
 	}
+	restore := "restore " + e.originOf(dir) + " "
 	for _, step := range []struct{ before, flags, want string }{
 		{"", "--bucket-type set", "false false false"},
 		{"put mine k v", "--skip-users", "false true false"},
@@ -136,7 +137,7 @@ func (e embedded) testRestoreOfALostCluster(dir string) {
 		{"bucket delete b --yes", "", "true true true"},
 	} {
 		e.runAll(step.before)
-		if e.runAll("restore "+step.flags, dir); configuration() != step.want {
+		if e.runAll(restore+step.flags, dir); configuration() != step.want {
 			e.t.Errorf("%+v: got %s", step, configuration())
 		}
 	}
@@ -147,9 +148,9 @@ func (e embedded) testRestoreOfALostCluster(dir string) {
 	}
 
 	e.fails(exit.Failed, "another cluster", words("backup", dir)...)
-	e.fails(exit.NotFound, "not in the backup", words("restore --bucket absent", dir)...)
+	e.fails(exit.NotFound, "not in the backup", words(restore+"--bucket absent", dir)...)
 	e.runAll("bucket delete b --yes; settings set value_bytes_max 4")
-	e.fails(exit.Failed, "refused 1 records", words("restore --bucket b --enforce-limits", dir)...)
+	e.fails(exit.Failed, "refused 1 records", words(restore+"--bucket b --enforce-limits", dir)...)
 	if got := e.answerTo("get b gone"); got != "old" {
 		e.t.Errorf("the key beside the refused one has %q", got)
 	}

@@ -107,7 +107,7 @@ func (e embedded) testRestoreAmongSeveralClusters(place []string) {
 // testBackupsOfEarlierReleases restores files that these releases have written.
 func (e embedded) testBackupsOfEarlierReleases() {
 	state := filepath.Join(e.t.TempDir(), "state")
-	e.runAll("restore testdata/backups-92bc24a0 --bucket b --into released --state", state)
+	e.runAll("restore testdata/backups-92bc24a0 --bucket b --into released --state", state, e.originOf("testdata/backups-92bc24a0"))
 	if got := e.answerTo("get released k") + " " + e.answerTo("get released k3"); got != "old v" {
 		e.t.Errorf("got %s", got)
 	}

@@ -93,18 +93,18 @@ func TestGroupsAfterRestores(t *testing.T) {
 	})
 	t.Run("one bucket", func(t *testing.T) {
 		e := fresh.sub(t)
-		e.ok(words("restore --bucket-type by-bucket --bucket shop", dir)...)
+		e.ok(words("restore --bucket-type by-bucket --bucket shop", dir, e.originOf(dir))...)
 		beginsAnew(e, "by-bucket")
 		e.ok(words("bucket-type create spared --strict --feed")...)
 		e.settles(exit.OK, inGroup("spared", "g"))
-		e.ok(words("restore --bucket-type spared --bucket shop", dir)...)
+		e.ok(words("restore --bucket-type spared --bucket shop", dir, e.originOf(dir))...)
 		e.matches("k\tv", exit.OK, inGroup("spared", "g"))
 	})
 	t.Run("everything", func(t *testing.T) {
 		e := fresh.sub(t)
 		e.ok(words("bucket-type create early --strict --feed")...)
 		e.settles(exit.OK, inGroup("early", "g")+" --from now") // its reader has come before the restore
-		e.ok(words("restore --overwrite", dir)...)
+		e.ok(words("restore --overwrite", dir, e.originOf(dir))...)
 		beginsAnew(e, "whole")
 		beginsAnew(e, "early")
 		e.settles(exit.OK, inGroup("by-type", "g"))
@@ -116,13 +116,13 @@ func TestGroupsAfterRestores(t *testing.T) {
 		file, err := os.ReadFile("testdata/without-groups.ringbackup")
 		must(err)
 		write(t, filepath.Join(old, "000001-full.ringbackup"), string(file))
-		e.matches("each group is refused once", exit.OK, "restore "+old)
+		e.matches("each group is refused once", exit.OK, "restore "+old+" "+e.originOf(old))
 		beginsAnew(e, "old")
 		e.matches("admit-new", exit.Precondition, inGroup("old", "new"))
 		e.matches("bucket type old was restored, and refuses new groups", exit.OK, "groups")
 
 		e.ok(words("backup", later)...)
-		lost.sub(t).matches("each group is refused once", exit.OK, "restore --bucket-type old "+later)
+		lost.sub(t).matches("each group is refused once", exit.OK, "restore --bucket-type old "+later+" "+e.originOf(later))
 
 		e.prints("bucket type old admits new groups\n", "groups admit-new old")
 		e.matches("k\tv", exit.OK, inGroup("old", "new"))
@@ -133,7 +133,7 @@ func TestGroupsAfterRestores(t *testing.T) {
 		e.ok(words("put --bucket-type feed-groups h unread/0000000000000001/0123456789abcdef/readers {}")...)
 		e.matches(`unread +\(unknown\) +h`, exit.OK, "groups")
 		e.ok(words("backup", later)...)
-		fresh.sub(t).matches("each group is refused once", exit.OK, "restore --bucket-type unread "+later)
+		fresh.sub(t).matches("each group is refused once", exit.OK, "restore --bucket-type unread "+later+" "+e.originOf(later))
 		e.prints("deleted group h\n", "groups delete-unknown unread h")
 		e.fails(exit.NotFound, "no group h", words("groups delete-unknown unread h")...)
 		if out := e.ok(words("groups")...); strings.Contains(out, "unknown") {

@@ -53,7 +53,7 @@ func TestTokensGrowAfterRestores(t *testing.T) {
 	second := newCluster()
 	second.ok(words("bucket-type create locks --strict")...)
 	second.ok("lock", "l", "--", "true") // its key has a leader already
-	second.ok("restore", ofFirst, "--bucket-type", "locks", "--bucket", "names")
+	second.ok("restore", ofFirst, "--bucket-type", "locks", "--bucket", "names", second.originOf(ofFirst))
 	grows("after the restore of a bucket", second)
 
 	third := newCluster()
@@ -62,7 +62,7 @@ func TestTokensGrowAfterRestores(t *testing.T) {
 	third.ok(words("settings reset version_floor")...)
 	grows("after a second restore of the same backup", third)
 
-	first.ok("restore", ofThird, "--overwrite")
+	first.ok("restore", ofThird, "--overwrite", first.originOf(ofThird))
 	grows("after the restore of a restored cluster", first)
 }
 

@@ -34,7 +34,7 @@ func TestQuotasAreRestoredAndDoNotBlockTheRestore(t *testing.T) {
 	if code, out, errOut := next.run("import", exported); code == 0 || !strings.Contains(errOut, "quota") {
 		t.Errorf("an import beyond the quota: %v, %s%s", code, out, errOut)
 	}
-	next.runAll("restore", dir)
+	next.runAll("restore", dir, next.originOf(dir))
 	next.runAll("get app a")
 
 	out := next.ok("bucket-type", "update", "default", "--prefix", "ap", "--bytes-max", "0")

@@ -121,6 +121,8 @@ func TestLargeRestores(t *testing.T) {
 	// An owner misses a restore, and is up again for the next, which finds all records equal at a majority.
 	must(c.Stop("m3"))
 	const again = "--stream --bucket-type t --bucket b --into copy"
+	b.meter(1)
+	place = append(place, e.originOf(b.place...))
 	b.meter(1.1)
 	if stored, _ := e.restoreAll(again, place); stored != largeKeys {
 		t.Errorf("%d records are stored while an owner is down", stored)

@@ -120,7 +120,7 @@ func TestEntitiesHaveTheirStatesAndTimersAfterARestore(t *testing.T) {
 	}
 	lost.ok(words("backup", dir)...)
 	lost.set(0)
-	restore := func(b bank, flags string) { b.ok(words("restore "+flags, dir)...) }
+	restore := func(b bank, flags string) { b.ok(words("restore "+flags, dir, b.originOf(dir))...) }
 
 	// Each restore holds timers back for some seconds, so all come before the first check.
 	whole, replaced := startBank(t), startBank(t)

@@ -257,6 +257,7 @@ func TestARestoreThatEndsEarlySaysWhatIsMissing(t *testing.T) {
 	s := newLarge(t, &ringdv1.BucketType{Name: "t", N: 3, RequestRate: new(uint32(7))}, all)
 	s.chain[0].Accounts = []byte("users")
 	c := newTarget(t)
+	c.AllUsers = true
 	_, err := c.restoreChain(s.chain, withSeed(5, failAt(textOf(all[0]))))
 	if err == nil || !c.noted("still to be restored: records of the bucket types t; the request_rate of t; users and roles") {
 		t.Errorf("%v, and the notes %q", err, c.notes)

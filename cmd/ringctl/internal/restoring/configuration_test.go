@@ -163,15 +163,20 @@ func TestUsers(t *testing.T) {
 	c, b := newTarget(t), backup{records: recordsOf("t/b/k")}
 	b.Accounts, b.AccountsOn = []byte("users"), true
 	for _, row := range []struct {
-		choice           Selection
-		skip, on, wanted bool
+		choice                     Selection
+		own, all, skip, on, wanted bool
 	}{
 		{wanted: true},
 		{choice: Selection{Overwrite: true}, on: true, wanted: true},
 		{skip: true},
 		{choice: Selection{BucketType: "t", Overwrite: true}},
+		{choice: Selection{Overwrite: true}, own: true},
+		{choice: Selection{Overwrite: true}, own: true, all: true, wanted: true},
 	} {
-		c.Selection, c.SkipUsers = row.choice, row.skip
+		c.Selection, c.AllUsers, c.SkipUsers = row.choice, row.all, row.skip
+		if row.own {
+			b.Cluster = fakecluster.ClusterID
+		}
 		_, err := c.restore(b, func(request any) (any, error) {
 			switch request.(type) {
 			case *ringdv1.ExportAccountsRequest:
@@ -183,7 +188,7 @@ func TestUsers(t *testing.T) {
 			}
 			return nil, nil
 		})
-		want := &ringdv1.ImportAccountsRequest{Accounts: b.Accounts, Overwrite: row.choice.Overwrite}
+		want := &ringdv1.ImportAccountsRequest{Accounts: b.Accounts, Overwrite: row.all, SkipRemoved: !row.all}
 		if check(t, err); (len(c.imports) == 1 && proto.Equal(c.imports[0], want)) != row.wanted || c.noted("anybody can read") == row.on {
 			t.Errorf("%+v: the imports are %v, and the notes %q", row, c.imports, c.notes)
 		}

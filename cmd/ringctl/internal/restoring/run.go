@@ -24,8 +24,10 @@ const DefaultWorkers = 12
 // Config configures a restore.
 type Config struct {
 	Selection
-	Cluster   records.BulkClient
-	SkipUsers bool
+	Cluster records.BulkClient
+	// AllUsers restores users and roles even if that gives back access that was taken away. SkipUsers
+	// restores none. Without both, only another cluster gets those that it lacks.
+	AllUsers, SkipUsers bool
 	// EnforceLimits makes the cluster's size limits apply even to an administrator.
 	EnforceLimits bool
 	// Losses are those of the chain, if it comes from backupfile.Chain.Salvage.

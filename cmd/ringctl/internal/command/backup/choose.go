@@ -78,17 +78,16 @@ func (c *catalog) withAlternative(
 		err, other.number, formatSpan(other.started, other.ended))
 }
 
-// ofCluster returns the backups of the cluster whose id begins with prefix. If prefix is empty:
-//   - Unencrypted backups are all returned, because they form one sequence even across clusters.
-//   - For encrypted backups, it picks the one cluster whose backups may contain records, and fails
-//     if there are several.
+// ofCluster returns the backups of the cluster whose id begins with prefix. If prefix is empty, it
+// picks the only cluster, and fails if there are several. Among encrypted backups, it ignores clusters
+// that have backed up no records, as a new cluster does before it is restored.
 func (c *catalog) ofCluster(prefix string) ([]catalogEntry, error) {
-	if prefix == "" && c.vault == nil {
+	all := slices.DeleteFunc(byCluster(c.entries), func(g []catalogEntry) bool { return g[0].cluster == "" })
+	if prefix == "" && c.vault == nil && len(all) <= 1 {
 		return c.entries, nil
 	}
-	all := slices.DeleteFunc(byCluster(c.entries), func(g []catalogEntry) bool { return g[0].cluster == "" })
 	fitting := slices.DeleteFunc(slices.Clone(all), func(g []catalogEntry) bool {
-		if prefix == "" {
+		if prefix == "" && c.vault != nil {
 			return !slices.ContainsFunc(g, func(e catalogEntry) bool {
 				return e.totals.Records > 0 || e.started.IsZero()
 			})

@@ -30,6 +30,7 @@ type restoreFlags struct {
 	before string
 	// keys and prefixes are lists only so that a repeated flag can be refused.
 	keys, prefixes []string
+	users          bool
 	skipUsers      bool
 	enforceLimits  bool
 	salvage        bool
@@ -67,8 +68,9 @@ later is restored. TIME is like 2030-01-31T14:05:00Z, "2030-01-31 15:05 +01:00",
 
 ` + placeHelp + `
 
-If several clusters have encrypted backups with records in one place, --from-cluster
-has to choose one.
+--from-cluster has to choose a cluster if several have backups in the place, or if the
+backups are another cluster's and the running one has keys. Files and pipes that you
+name need no such choice.
 
 Keys, elements and fields that have no value get that of the backup, so what was
 deleted comes back. Those that have a value keep it. With --overwrite, each key that
@@ -77,9 +79,13 @@ the backup knows gets the state that it had then. Other keys always stay.
 --key and --prefix choose keys of a --bucket, also of a Redis database. No other key
 is changed then, even with --overwrite.
 
-Missing bucket types are created. Settings and users are restored too, unless
---bucket or --bucket-type is given. A restore never switches a change feed off.
-In another cluster, the readers of a feed have to start over.
+Missing bucket types are created. Settings are restored too, unless --bucket or
+--bucket-type is given. A restore never switches a change feed off. In another
+cluster, the readers of a feed have to start over.
+
+Users and roles are restored only into another cluster, and no user that was
+removed there. --users restores all that are missing, even those that were removed on
+purpose. With --users and --overwrite, existing ones are replaced too.
 
 Strict keys are restored with new versions. In another cluster, these are above all
 fencing tokens that the old cluster gave out, if an administrator runs the restore.
@@ -127,7 +133,8 @@ after a salvage losses: backup, bucket_type, partitions, effect, cause.`,
 	flags.StringVar(&f.before, "before", "", "restore the newest backup that had ended by this `TIME`")
 	flags.StringVar(&f.wanted.cluster, "from-cluster", "",
 		"restore a backup of the cluster whose `ID` begins like this")
-	flags.BoolVar(&f.skipUsers, "skip-users", false, "leave users and roles as they are")
+	flags.BoolVar(&f.users, "users", false, "restore users and roles, even those that were removed")
+	flags.BoolVar(&f.skipUsers, "skip-users", false, "leave users and roles as they are, also in another cluster")
 	flags.BoolVar(&f.enforceLimits, "enforce-limits", false,
 		"refuse records above the cluster's size limits, as for users who are not administrators")
 	flags.StringVar(&f.sortSpace, "sort-space", bytesize.Format(restoring.DefaultSortBytes),
@@ -158,6 +165,10 @@ func (f *restoreFlags) check(ctl *cli.Session, cmd *cobra.Command, paths []strin
 		return exit.Usagef("--number %d: backups are numbered from 1", f.wanted.number)
 	case given("before") && given("number"):
 		return exit.Usagef("--before and --number exclude each other")
+	case f.users && f.skipUsers:
+		return exit.Usagef("--users and --skip-users exclude each other")
+	case f.users && (len(c.Buckets) > 0 || c.BucketType != ""):
+		return exit.Usagef("--users is for a restore of everything, without --bucket and --bucket-type")
 	case f.salvage && f.stream:
 		return exit.Usagef("--salvage and --stream exclude each other: a salvage reads the backup several times")
 	case given("before") && streamsPipes:
@@ -194,6 +205,7 @@ func runRestore(ctx context.Context, ctl *cli.Session, f restoreFlags, p locatio
 		Selection:     f.choice,
 		Cluster:       ctl.RecordsOf(c, f.workers, f.retryFor),
 		EnforceLimits: f.enforceLimits,
+		AllUsers:      f.users,
 		SkipUsers:     f.skipUsers,
 		SortBytes:     f.sortBytes,
 		ReadsOnce:     f.stream && p.vault != nil,
@@ -265,6 +277,9 @@ func (f *restoreFlags) openChain(
 		mode = forSalvage
 	}
 	if err := backups.open(ctx, ctl, p, f.stream, mode); err != nil {
+		return nil, nil, err
+	}
+	if err := f.checkOrigin(ctx, p, backups, config); err != nil {
 		return nil, nil, err
 	}
 	if f.salvage {
