@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -19,7 +20,7 @@ type existing map[string]string
 // flags starts an API server that has the objects, and returns the flags with which "helm template" looks them up.
 func (e existing) flags(t *testing.T) []string {
 	kinds := map[string][]string{
-		"v1": {"Secret", "Service", "ServiceAccount", "PersistentVolumeClaim"}, "apps/v1": {"StatefulSet"},
+		"v1": {"Pod", "Secret", "Service", "ServiceAccount", "PersistentVolumeClaim"}, "apps/v1": {"StatefulSet"},
 		"policy/v1": {"PodDisruptionBudget"}, "rbac.authorization.k8s.io/v1": {"Role", "RoleBinding"},
 	}
 	answers := map[string]any{"/version": map[string]string{"gitVersion": "v1.34.0", "major": "1", "minor": "34"}, "/api": meta.APIVersions{Versions: []string{"v1"}}}
@@ -107,9 +108,69 @@ func TestChartRefusesToHarmARunningCluster(t *testing.T) {
 		"would not trust a new CA":   running(3, 3, "--kubernetes").with("secrets/ringd-ca", ""),
 		"give its password":          running(3, 3, "--kubernetes").with("secrets/ringd-admin", ""),
 		"when all of them are ready": running(3, 2, "--drain"),
+		"share the node a":           running(3, 3, "--kubernetes").with("pods/ringd-0", podOn("a")).with("pods/ringd-2", podOn("a")),
 	} {
 		if _, err := helm(t, append([]string{"template", "ringd", chart, "-n", "shop"}, e.flags(t)...)...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}
+	}
+}
+
+// podOn returns the fields of a pod of the release ringd.
+func podOn(node string) string {
+	return fmt.Sprintf(`{"metadata": {"labels": {"app.kubernetes.io/name": "ringd"}}, "spec": {"nodeName": %q}}`, node)
+}
+
+func TestChartGivesEachPodANode(t *testing.T) {
+	needHelm(t)
+	t.Parallel()
+	const ownRule = "affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].topologyKey=rack"
+	for _, c := range []struct{ values, secondNode, want string }{
+		{"zones=false", "b", "kubernetes.io/hostname"},
+		{ownRule, "b", "rack kubernetes.io/hostname"},
+		{"shareNodes=true", "a", ""},
+	} {
+		e := running(3, 3, "--kubernetes").with("pods/ringd-0", podOn("a")).with("pods/ringd-1", podOn(c.secondNode))
+		set, _ := statefulSet(t, render(t, "ringd", append(e.flags(t), "--set", c.values)...), "ringd")
+		var keys []string
+		if affinity := set.Spec.Template.Spec.Affinity; affinity != nil && affinity.PodAntiAffinity != nil {
+			for _, rule := range affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
+				keys = append(keys, rule.TopologyKey)
+				if rule.TopologyKey == core.LabelHostname && rule.LabelSelector.String() != set.Spec.Selector.String() {
+					t.Errorf("%s: the rule is for the pods %v", c.values, rule.LabelSelector)
+				}
+			}
+		}
+		if got := strings.Join(keys, " "); got != c.want {
+			t.Errorf("%s: the pods have to differ in %q, want %q", c.values, got, c.want)
+		}
+	}
+}
+
+func TestChartKeepsTheKeyOfTheBackups(t *testing.T) {
+	needHelm(t)
+	t.Parallel()
+	const key, otherKey = "AGE-SECRET-KEY-1", "AGE-SECRET-KEY-2"
+	const withoutKey = "backup.to=s3://b,backup.credentials=aws_access_key_id=a"
+	uninstalled := existing{"secrets/ringd-backup": fmt.Sprintf(
+		`{"metadata": {"annotations": {"meta.helm.sh/release-name": "ringd"}}, "data": {"key": %q}}`, base64.StdEncoding.EncodeToString([]byte(key)))}
+	for _, c := range []struct {
+		before       existing
+		values, want string
+	}{
+		{existing{}, withBackups, key},
+		{uninstalled, withBackups, key},
+		{uninstalled, withoutKey, key},
+		{uninstalled, "backup.to=none", key},
+		{uninstalled, withoutKey + ",backup.key=" + otherKey + "\n" + key, otherKey + "\n" + key},
+	} {
+		s := find[*core.Secret](t, render(t, "ringd", append(c.before.flags(t), "--set", c.values)...), "ringd-backup")
+		if string(s.Data["key"]) != c.want || s.Annotations["helm.sh/resource-policy"] != "keep" {
+			t.Errorf("%s: the key is not kept: %v", c.values, s)
+		}
+	}
+	replace := append([]string{"template", "ringd", chart, "-n", "shop", "--set", withoutKey + ",backup.key=" + otherKey}, uninstalled.flags(t)...)
+	if _, err := helm(t, replace...); err == nil || !strings.Contains(err.Error(), "would replace the key") {
+		t.Errorf("with another key: %v", err)
 	}
 }

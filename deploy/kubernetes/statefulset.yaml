@@ -45,7 +45,8 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
-      # A strict rule could keep a restarted pod away from the only node or zone that has its volume.
+      affinity: {"podAntiAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":[{"labelSelector":{"matchLabels":{"app.kubernetes.io/name":"ringd"}},"topologyKey":"kubernetes.io/hostname"}]}}
+      # A strict rule for zones could keep a restarted pod away from the only zone that has its volume.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1

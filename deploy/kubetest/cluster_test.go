@@ -59,7 +59,9 @@ func (c *cluster) path(group, rest string) string {
 }
 
 // shell runs commands as the operator, and returns all their output. It stops at the first command that fails.
+// There is only one node, so it lets the chart's pods share it.
 func (c *cluster) shell(ctx context.Context, commands string) (string, error) {
+	commands = strings.ReplaceAll(commands, " ringd "+chart, " ringd "+chart+" --set shareNodes=true")
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	cmd := c.node.Command(ctx, "env", "--chdir="+c.home(), "KUBECONFIG="+c.home()+"/kubeconfig",

@@ -57,7 +57,9 @@ func chartToChart(t *testing.T, c *cluster) {
 
 func releaseToManifestsToChart(t *testing.T, c *cluster) {
 	c.installRelease(t)
-	c.run(t, "kubectl -n ringd apply -f deploy/kubernetes/")
+	c.run(t, `cp --recursive deploy/kubernetes manifests
+		sed --in-place '/^ *affinity:/d' manifests/statefulset.yaml # There is only one node.
+		kubectl -n ringd apply -f manifests/`)
 	c.checkMoved(t)
 	c.follow(t, moveToChart, 3)
 	c.check(t, 3)

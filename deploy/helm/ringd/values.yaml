@@ -25,6 +25,10 @@ storage:
   size: 10Gi
   class: "" # the default class
 
+# Lets several pods run on one node, as in a practice cluster. The loss of that node can then lose data.
+# Without it, each pod needs a node of its own.
+shareNodes: false
+
 # Spreads the pods over the nodes' topology.kubernetes.io/zone, and each key over the zones.
 # The pods get the right to read nodes, which takes a ClusterRole.
 zones: false
@@ -56,6 +60,7 @@ backup:
   # s3://BUCKET/PREFIX, or /backups with a claim. "none" ends the backups of a cluster that has them.
   to: ""
   # The text of the key file, and of a credentials file in AWS's format. Give them with --set-file.
+  # The key stays in the secret NAME-backup, also after "helm uninstall", so you need to give it only once.
   key: ""
   credentials: ""
   # In place of these two: your own secret with the entries key and credentials. Only key is read if

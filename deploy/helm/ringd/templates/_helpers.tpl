@@ -37,6 +37,20 @@ It is the release's name, unless a parent chart takes that: by Helm's convention
 {app.kubernetes.io/name: {{ include "ringd.name" . | quote }}}
 {{- end }}
 
+{{/* ringd.affinity is the pods' affinity in JSON: the user's, and the rule that gives each pod a node of its own. */}}
+{{- define "ringd.affinity" }}
+{{- $affinity := deepCopy (.Values.affinity | default dict) }}
+{{- if not .Values.shareNodes }}
+  {{- $required := "requiredDuringSchedulingIgnoredDuringExecution" }}
+  {{- $pods := dict "matchLabels" (include "ringd.selector" . | fromYaml) }}
+  {{- $ownNode := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $pods }}
+  {{- $apart := $affinity.podAntiAffinity | default dict }}
+  {{- $_ := set $apart $required (append (get $apart $required | default list) $ownNode) }}
+  {{- $_ := set $affinity "podAntiAffinity" $apart }}
+{{- end }}
+{{- toJson $affinity }}
+{{- end }}
+
 {{/* ringd.globalName is the name of objects outside the namespace. Neither part can contain a dot, so it is unique. */}}
 {{- define "ringd.globalName" -}}
 ringd.{{ .Release.Namespace }}.{{ include "ringd.name" . }}
@@ -74,6 +88,11 @@ ringd.{{ .Release.Namespace }}.{{ include "ringd.name" . }}
 {{/* ringd.backupTo is the place of the backups, or empty. */}}
 {{- define "ringd.backupTo" }}
 {{- if ne .Values.backup.to "none" }}{{ .Values.backup.to }}{{ end }}
+{{- end }}
+
+{{/* ringd.keptBackupKey is the text of the key file that an earlier install or upgrade has stored, or empty. */}}
+{{- define "ringd.keptBackupKey" }}
+{{- lookup "v1" "Secret" .Release.Namespace (print (include "ringd.name" .) "-backup") | dig "data" "key" "" | b64dec }}
 {{- end }}
 
 {{/*

@@ -2,6 +2,7 @@
 {{- $name := include "ringd.name" . }}
 {{- $tls := .Values.tls }}
 {{- $backup := .Values.backup }}
+{{- $keptKey := include "ringd.keptBackupKey" . }}
 
 {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,50}[a-z0-9])?$" $name) }}
   {{- fail (printf "%s can't name a service: give the release or fullnameOverride a name that begins with a letter, and has at most 52 letters, digits and hyphens" $name) }}
@@ -31,7 +32,7 @@
 {{- if include "ringd.backupTo" . }}
   {{- if and $backup.secret (or $backup.key $backup.credentials) }}
     {{- fail "backup.secret stands in place of backup.key and backup.credentials: set either" }}
-  {{- else if not (or $backup.secret $backup.key) }}
+  {{- else if not (or $backup.secret $backup.key $keptKey) }}
     {{- fail "backup.to needs a key: add --set-file backup.key=FILE. To restore, give the file that has made the backups. For the first backups, make one with \"ringctl backup init\"" }}
   {{- else if and $backup.key (not (contains "AGE-SECRET-KEY-" $backup.key)) }}
     {{- fail "backup.key is the text of the key file: give it with --set-file" }}
@@ -44,6 +45,31 @@
   {{- end }}
 {{- else if and (not $backup.to) (or $backup.secret $backup.key $backup.credentials $backup.claim) }}
   {{- fail "backup.to is missing" }}
+{{- end }}
+
+{{- /* A rotation first adds a key, and later drops the old one, so each of its files has a key of the one before. */}}
+{{- if and $backup.key $keptKey }}
+  {{- $sharesKey := false }}
+  {{- range regexFindAll "AGE-SECRET-KEY-[^[:space:]]+" $keptKey -1 }}
+    {{- $sharesKey = or $sharesKey (contains . $backup.key) }}
+  {{- end }}
+  {{- if not $sharesKey }}
+    {{- fail (printf "backup.key would replace the key in the secret %s-backup, which earlier backups may need: leave backup.key out to use that key, or save a copy of it and delete the secret" $name) }}
+  {{- end }}
+{{- end }}
+
+{{- /* A pod whose volume is tied to a shared node could not start again. */}}
+{{- if not .Values.shareNodes }}
+  {{- $podOn := dict }}
+  {{- range (lookup "v1" "Pod" .Release.Namespace "").items }}
+    {{- $node := dig "spec" "nodeName" "" . }}
+    {{- if and $node (eq (dig "metadata" "labels" "app.kubernetes.io/name" "" .) $name) }}
+      {{- if hasKey $podOn $node }}
+        {{- fail (printf "the pods %s and %s share the node %s, whose loss could lose data: move one of them to another node, or set shareNodes=true" (get $podOn $node) .metadata.name $node) }}
+      {{- end }}
+      {{- $_ := set $podOn $node .metadata.name }}
+    {{- end }}
+  {{- end }}
 {{- end }}
 
 {{- /* "helm upgrade --set" forgets all earlier values. */}}

@@ -20,15 +20,16 @@
   {{- include "ringd.keptSecret" (dict "release" .Release "name" (print $name "-prometheus") "new" $data) }}
 {{- end }}
 
-{{- if .Values.backup.key }}
----
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ $name }}-backup
-data:
-  key: {{ b64enc .Values.backup.key }}
-  {{- with .Values.backup.credentials }}
-  credentials: {{ b64enc . }}
+{{- /* Nobody can read the backups without their key, so it stays even while the cluster makes none. */}}
+{{- $key := .Values.backup.key | default (include "ringd.keptBackupKey" .) }}
+{{- if $key }}
+  {{- $backup := dict "release" .Release "name" (print $name "-backup") }}
+  {{- if or .Values.backup.key (and (include "ringd.backupTo" .) (not .Values.backup.secret)) }}
+    {{- $data := dict "key" (b64enc $key) }}
+    {{- with .Values.backup.credentials }}
+      {{- $_ := set $data "credentials" (b64enc .) }}
+    {{- end }}
+    {{- $_ := set $backup "given" $data }}
   {{- end }}
+  {{- include "ringd.keptSecret" $backup }}
 {{- end }}

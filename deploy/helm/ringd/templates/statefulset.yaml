@@ -27,18 +27,19 @@ spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 86400 | int }} # to wait for the turn, or to hand over the data
       securityContext: {{- include "ringd.podSecurity" . | nindent 8 }}
-      {{- range $field, $value := pick .Values "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+      {{- range $field, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
       {{- if $value }}
       {{ $field }}: {{ toJson $value }}
       {{- end }}
       {{- end }}
+      affinity: {{ include "ringd.affinity" . }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets:
         {{- range . }}
         - name: {{ quote . }}
         {{- end }}
       {{- end }}
-      # A strict rule could keep a restarted pod away from the only node or zone that has its volume.
+      # A strict rule for zones could keep a restarted pod away from the only zone that has its volume.
       topologySpreadConstraints:
         {{- range compact (list "kubernetes.io/hostname" (ternary "topology.kubernetes.io/zone" "" .Values.zones)) }}
         - topologyKey: {{ . }}
