@@ -116,8 +116,11 @@ func TestRefusesStrangers(t *testing.T) {
 	other.start(begin)
 	other.started()
 	hosts[1].stop()
-	mustSay(t, hosts[1].try(joining(other.addr)), "belongs to cluster "+other.dir.ClusterID())
-	// A member of another cluster has the address of a peer by now. That does not keep a member from starting.
+	// A seed of another cluster stops no member that has peers.
+	hosts[1].start(joining(other.addr))
+	hosts[1].started()
+	hosts[1].stop()
+	// Nor does a member of another cluster that has the address of a peer by now.
 	wiped.addr, other.addr = other.addr, wiped.addr
 	hosts[1].start()
 	hosts[1].started()

@@ -103,13 +103,47 @@ func (sc *startRecorder) rejoin(ctx context.Context) (asked []string, _ error) {
 		if r.answer.SawStart {
 			sc.mayBeRestored = false
 		}
-		// A remembered address may belong to another cluster by now, which is harmless. An address
-		// of --join that leads to another cluster is the operator's mistake.
-		if r.err != nil && state.IsRefusal(r.err) && (r.named || !isOtherCluster(r.err)) {
+		if r.err != nil && state.IsRefusal(r.err) && !isOtherCluster(r.err) {
 			return nil, fmt.Errorf("rejoining the cluster at %s: %w", r.addr, r.err)
 		}
 	}
+	if err := sc.checkSeeds(replies); err != nil {
+		return nil, err
+	}
 	return asked, sc.learn(replies)
+}
+
+// checkSeeds reports the addresses of --join that lead to another cluster. Such a seed may have lost its
+// disk and created a cluster of its own, so it must not stop the members of the intact one. The
+// result is an error only if this member's directory is the likelier mistake.
+func (sc *startRecorder) checkSeeds(replies []addressedResponse) error {
+	var foreign []addressedResponse
+	seeds, reachesOwnCluster := 0, false
+	for _, r := range replies {
+		if !r.named {
+			continue // A remembered address may belong to another cluster by now, which is harmless.
+		}
+		seeds++
+		reachesOwnCluster = reachesOwnCluster || r.err == nil
+		if isOtherCluster(r.err) {
+			foreign = append(foreign, r)
+		}
+	}
+	if len(foreign) == 0 {
+		return nil
+	}
+	s := sc.State()
+	// For a gateway, and for the only member of a cluster, --join says in which cluster it is expected.
+	isLoner := sc.isGateway() || (s != nil && len(s.Members) == 1)
+	// A pod's seeds are the other pods of its StatefulSet, which say where it belongs.
+	isOutvotedPod := sc.config.Succeeds && len(foreign) > 1 && !reachesOwnCluster
+	if isOutvotedPod || (isLoner && len(foreign) == seeds) {
+		return fmt.Errorf("rejoining the cluster at %s: %w", foreign[0].addr, foreign[0].err)
+	}
+	for _, r := range foreign {
+		event.SeedIgnored.Report(sc.log, "at", r.addr, "error", r.err)
+	}
+	return nil
 }
 
 // askOthers sends a rejoin request (callReturn) to at most askedMax known addresses of other

@@ -182,3 +182,28 @@ func TestJoinPersists(t *testing.T) {
 		wantEqual(t, "the member creates a log", h.dir.mustBegin(""), false)
 	})
 }
+
+// TestSeedsOfAnotherCluster checks which members go on although --join leads to another cluster.
+func TestSeedsOfAnotherCluster(t *testing.T) {
+	pod := func(c *Config) { c.Succeeds = true }
+	host := func(*Config) {}
+	for name, c := range map[string]struct {
+		kind      func(*Config)
+		seeds     []string
+		isRefused bool
+	}{
+		"a host":                         {host, []string{"x:1", "y:1"}, false},
+		"a pod beside one wrong pod":     {pod, []string{"x:1", "down:1"}, false},
+		"a pod with a wrong volume":      {pod, []string{"x:1", "y:1", "down:1"}, true},
+		"a pod that reaches its cluster": {pod, []string{"x:1", "y:1", "m1:1"}, false},
+		"a gateway with a seed left":     {gateway, []string{"x:1", "down:1"}, false},
+		"a gateway without one":          {gateway, []string{"x:1"}, true},
+	} {
+		h := idleHost(t, c.kind, joining(c.seeds...))
+		h.net.play("x:1", ofOtherCluster)
+		h.net.play("y:1", ofOtherCluster)
+		h.net.play("m1:1", leads(h.node.State()))
+		_, err := h.node.starts.rejoin(within(t))
+		wantEqual(t, name+" is refused", isOtherCluster(err), c.isRefused)
+	}
+}

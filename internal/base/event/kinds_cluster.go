@@ -78,6 +78,8 @@ var (
 	RingRefused   = warning("ring_refused", "a newer ring was rejected").perMinute(6)
 	RingUnfetched = warning("ring_unfetched",
 		"another member has a newer ring that could not be fetched").perMinute(2)
+	SeedIgnored = warning("seed_ignored",
+		"an address of --join leads to another cluster, and is ignored: correct --join, or see whether the member there has started without its disk").perMinute(6)
 	StateDiffers = failure("state_differs",
 		"the cluster states differ, and no majority shows which is right: start all members; if that does not help, stop them all, start only one whose state is right, run ringctl recover --i-accept-data-loss there, and start the others; the only member of a cluster needs its wrong file moved away instead, state.json or raft/log.db").perMinute(2)
 	StateDiscarded = failure("state_discarded",
