@@ -157,7 +157,7 @@ func rebuildSources(ctx context.Context, b Backend, lost ring.MemberID) map[ring
 }
 
 // incompleteOwners calls the optional method IncompleteOwners of b. That lists for each partition the
-// members that report a loss of its data.
+// owners that are not known to have all of its data.
 func incompleteOwners(ctx context.Context, b Backend) map[ring.PartitionID][]ring.MemberID {
 	if checker, ok := b.(interface {
 		IncompleteOwners(context.Context) map[ring.PartitionID][]ring.MemberID

@@ -33,19 +33,19 @@ func (s *State) checkSources(acceptDataLoss bool) error {
 }
 
 // CheckNewRebuilds returns an error if a rebuild that the commit from s to next has added may miss
-// acknowledged writes, because other owners have lost data. The cluster state does not record such a
-// loss, so incomplete lists for each partition the members that report one.
+// acknowledged writes, because other owners may have lost data. The cluster state does not record such a
+// loss, so incomplete lists for each partition the owners that are not known to have all of its data.
 func (s *State) CheckNewRebuilds(next *State, incomplete map[ring.PartitionID][]ring.MemberID) error {
 	classes := next.classes()
 	for _, m := range next.Moves {
-		lacking := incomplete[m.Partition]
+		lacking := slices.DeleteFunc(slices.Clone(incomplete[m.Partition]), next.IsOut)
 		if m.Number <= s.LastMove || m.Adds || len(lacking) == 0 {
 			continue
 		}
 		if short := next.findShortageWithout(lacking, m, classes); short != nil {
 			return replica.ReasonDataLoss.Errorf(
-				"acknowledged writes of partition %d to bucket types of n=%d may be lost with %s, because %s has lost data too: "+
-					"bring %[3]s back until that data is rebuilt, or accept the loss and then run \"ringctl repair incomplete\"",
+				"acknowledged writes of partition %d to bucket types of n=%d may be lost with %s, because %s has lost data too, is starting, or does not answer: "+
+					"try again once %[4]s runs with all its data, bring %[3]s back, or accept the loss and then run \"ringctl repair incomplete\"",
 				m.Partition, short.n, next.NameOf(m.From), next.NameOf(lacking[0]))
 		}
 	}

@@ -29,15 +29,21 @@ func (c *Checker) RebuildSources(ctx context.Context, lost ring.MemberID) map[ri
 	return sources
 }
 
-// IncompleteOwners lists for each partition the members that are up, and report that they lack some of its data.
+// IncompleteOwners lists for each partition the owners that are not known to have all of its data. These
+// are the owners that report a loss, have only just started, are down, or don't answer.
 func (c *Checker) IncompleteOwners(ctx context.Context) map[ring.PartitionID][]ring.MemberID {
-	owners := make(map[ring.PartitionID][]ring.MemberID)
-	for id, report := range c.survey(ctx, c.runningStorageMembers(c.config.Node.State())) {
-		for _, p := range report.Incomplete {
-			owners[p] = append(owners[p], id)
+	f := stoppolicy.DecisionInput{State: c.config.Node.State()}
+	f.Reports = c.survey(ctx, c.runningStorageMembers(f.State))
+	incomplete := make(map[ring.PartitionID][]ring.MemberID)
+	for i := range f.State.Ring.Partitions() {
+		p := ring.PartitionID(i)
+		for _, id := range f.State.Ring.Owners(p) {
+			if !f.IsComplete(id, func(other ring.PartitionID) bool { return other == p }) {
+				incomplete[p] = append(incomplete[p], id)
+			}
 		}
 	}
-	return owners
+	return incomplete
 }
 
 func (c *Checker) runningStorageMembers(s *state.State) map[ring.MemberID]state.Member {

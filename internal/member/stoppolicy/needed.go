@@ -113,9 +113,12 @@ func (f DecisionInput) incompleteReason() string {
 
 // IsRebuildSource reports whether member id is known to have all its data of the partitions that it
 // shares with f.Self.
-func (f DecisionInput) IsRebuildSource(id ring.MemberID) bool {
+func (f DecisionInput) IsRebuildSource(id ring.MemberID) bool { return f.IsComplete(id, f.owns) }
+
+// IsComplete reports whether member id is known to have all its data of the partitions that matter.
+func (f DecisionInput) IsComplete(id ring.MemberID, matters func(ring.PartitionID) bool) bool {
 	r, hasReported := f.Reports[id]
-	return hasReported && !r.Unchecked && !slices.ContainsFunc(r.Incomplete, f.owns)
+	return hasReported && !r.Unchecked && !slices.ContainsFunc(r.Incomplete, matters)
 }
 
 // hintReason returns a reason to wait if hinted handoff is pending for one of this member's partitions.
