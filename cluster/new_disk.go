@@ -22,7 +22,7 @@ const fieldSuccessorWaits = "successor_waits"
 const checkConfirmationEvery = 2 * time.Second
 
 // succeedIfRemovalStaged lets successor take the name of a member whose removal an operator has staged.
-// It does nothing if the name is free.
+// It does nothing if the name is free. A leaving member gets no successor, which would undo its leave.
 func (n *Node) succeedIfRemovalStaged(ctx context.Context, successor state.Member) error {
 	if _, ok := predecessorOf(n.State(), successor); !ok {
 		return nil
@@ -34,7 +34,7 @@ func (n *Node) succeedIfRemovalStaged(ctx context.Context, successor state.Membe
 		if !ok {
 			return state.Command{}, nil
 		}
-		if !s.Staged[m.ID].Remove {
+		if !s.Staged[m.ID].Remove || m.Leaving {
 			// Refuse here, because a leader of an earlier release would give outdated advice.
 			return state.Command{}, state.NameTakenError(m)
 		}

@@ -28,6 +28,9 @@ func (s *State) PlanNewDisk(id ring.MemberID, isUp func(ring.MemberID) bool) (Co
 	case isUp(id):
 		return Command{}, replica.Errorf(replica.KindPrecondition,
 			"member %s runs, or did a moment ago: if its data is lost, stop it, and wait until it is listed as dead", m.Name)
+	case m.Leaving:
+		return Command{}, replica.Errorf(replica.KindPrecondition,
+			"member %s is leaving, so it gets no new disk: %s", m.Name, finishLeaveAdvice(m))
 	case staged.Remove && !staged.AwaitsNewDisk():
 		return Command{}, replica.ReasonOtherwiseStaged.Errorf(
 			"the removal of member %s is staged, and waits for a commit: drop what is staged first", m.Name)
@@ -51,9 +54,16 @@ func NameTakenError(m Member) error {
 	switch {
 	case m.Gone:
 		advice = "it was removed, and until its data is rebuilt, " + advice
+	case m.Leaving:
+		advice = "that member is leaving; if its disk is only not mounted, mount it; " + finishLeaveAdvice(m) + "; " + advice
 	case m.Role == RoleStorage:
 		advice = `if that member's disk is only not mounted, mount it; if its data is lost, run "ringctl replace-disk ` + m.Name +
 			`", and start again (docs/members.md#replacing-a-disk); ` + advice
 	}
 	return replica.ReasonNameTaken.Errorf("the name %q belongs to member %v, and this data directory is empty: %s", m.Name, m.ID, advice)
+}
+
+// finishLeaveAdvice says how to go on with the leave of a member that can't hand over its data.
+func finishLeaveAdvice(m Member) string {
+	return `if its data is lost, finish the leave with "ringctl remove ` + m.Name + `" and "ringctl commit"`
 }
