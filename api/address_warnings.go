@@ -43,7 +43,8 @@ func isRemote(addr string) bool {
 func unseenAddressWarning(clusterState *state.State, self ring.MemberID, unseen []string) string {
 	for _, name := range unseen {
 		for id, other := range clusterState.Members {
-			if other.Name != name || id == self {
+			isPredecessor := other.OwnName() == clusterState.Members[self].OwnName()
+			if other.Name != name || id == self || isPredecessor {
 				continue
 			}
 			if warning := addressWarning(clusterState.Members[self], other); warning != "" {

@@ -142,6 +142,22 @@ func (ps *peerDirectory) resolve(id ring.MemberID) (string, bool) {
 	return grpc, grpc != ""
 }
 
+// HasLostAddress reports whether the given member is down, and a member that is up has its last address.
+// That is the case after a disk or a host was replaced.
+func (n *Node) HasLostAddress(id ring.MemberID) bool {
+	s, alive := n.State(), n.Alive()
+	addr, isKnown := n.Resolve(id)
+	if s == nil || !isKnown || alive[id] {
+		return false
+	}
+	for other, m := range s.Members {
+		if m.GRPC == addr && (alive[other] || other == n.id) {
+			return true
+		}
+	}
+	return false
+}
+
 // Alive returns the members that gossip sees, including this one.
 func (n *Node) Alive() map[ring.MemberID]bool { return n.peers.alive() }
 

@@ -35,6 +35,9 @@ var (
 // errPeerRemoved says that the member no longer belongs to the cluster.
 var errPeerRemoved = errors.New("the member is no longer in the cluster")
 
+// errAddressTaken says that the member was not dialed; see Config.HasLostAddress.
+var errAddressTaken = errors.New("another member has its address now")
+
 // errUnused means that a connection was closed after a long time without requests.
 var errUnused = errors.New("the idle connection was closed")
 

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -18,6 +19,12 @@ import (
 type diskCluster struct {
 	*testing.T
 	*proctest.Cluster
+}
+
+// keepsAddress lets a member restart at the address that it had, which is on a host of its own.
+func keepsAddress(p *proctest.Process) {
+	p.Host = proctest.RandomHost()
+	p.Port = 7600
 }
 
 func (c diskCluster) run(line string) string {
@@ -136,4 +143,79 @@ func TestTwoOfThreeGetNewDisks(t *testing.T) {
 	c.run("commit --yes --wait --accept-data-loss")
 	settled(t, c.Members[0], c.Members...)
 	c.eventually("get carts alice --r all", "milk")
+}
+
+// TestFirstMemberBootsWithoutItsDisk: it creates a cluster of its own, and is a seed of the intact members.
+func TestFirstMemberBootsWithoutItsDisk(t *testing.T) {
+	t.Parallel()
+	c := diskCluster{t, proctest.StartWith(t, 3, keepsAddress)}
+	c.run("put carts alice milk --w all")
+	first := c.Members[0]
+	c.Members = c.Members[1:]
+	for _, m := range c.Members {
+		m.Kill()
+	}
+	c.unmount(first)
+	first.Start("--bootstrap")
+	for _, m := range c.Members {
+		m.Start("--join", first.At.GRPC)
+		mustSay(t, m.Log(), "seed_ignored")
+	}
+	c.eventually("get carts alice", "milk")
+}
+
+// TestLeavingMemberGetsNoNewDisk: its disk dies before it has left, and the operator follows the messages.
+func TestLeavingMemberGetsNoNewDisk(t *testing.T) {
+	t.Parallel()
+	c := diskCluster{t, proctest.Start(t, 4)}
+	c.run("leave m3")
+	leaving := c.Members[3]
+	c.unmount(leaving)
+	c.Members = c.Members[:3]
+	c.eventually("commit --yes", "Committed")
+	const advice = `finish the leave with "ringctl remove m3"`
+	c.eventually("replace-disk m3", advice)
+	c.run("remove m3")
+	mustSay(t, leaving.StartRefused(c.join()), advice)
+	c.eventually("commit --yes", "Committed")
+	c.eventually("status", "3: 3 alive")
+}
+
+// TestRemovalBesideASilentOwner: the owner may have lost its data, so the removal needs the operator's consent.
+func TestRemovalBesideASilentOwner(t *testing.T) {
+	t.Parallel()
+	c := diskCluster{t, proctest.Start(t, 5)}
+	silent := c.Members[3]
+	c.Members[4].Kill()
+	c.eventually("remove m4", "staged")
+	c.Members = c.Members[:3]
+	silent.Signal(syscall.SIGSTOP)
+	c.eventually("commit --yes", "because m3 has lost data too, is starting, or does not answer")
+	silent.Signal(syscall.SIGCONT)
+	c.eventually("commit --yes", "Committed")
+}
+
+// TestNewMemberAtTheOldAddress: nobody blames its certificate or its address for the silence of the old member.
+func TestNewMemberAtTheOldAddress(t *testing.T) {
+	t.Parallel()
+	ca := proctest.NewCA(t)
+	c := diskCluster{t, proctest.StartWith(t, 3, keepsAddress, proctest.TLS(ca))}
+	old := c.Members[2]
+	old.Kill()
+	for _, m := range c.Members[:2] {
+		diskCluster{t, proctest.Of(t, m)}.eventually("status", "1 dead")
+	}
+	successor := proctest.New(t, "m3", t.TempDir(), proctest.Host(old.Host), proctest.TLS(ca))
+	successor.Port = old.Port
+	successor.Start(c.join())
+	c.Members[2] = successor
+	c.run("put carts alice milk")
+	c.run("replace m2 m3 --gone")
+	c.eventually("commit --yes", "Committed")
+	settled(t, successor, c.Members...)
+	for _, advice := range []string{"--advertise", "the certificate names"} {
+		if log := successor.Log(); strings.Contains(log, advice) {
+			t.Errorf("the new member's log has %q:\n%s", advice, log)
+		}
+	}
 }
