@@ -47,6 +47,9 @@ type nodeBase struct {
 	// that has contradicted this gateway's directory.
 	rejoinAddr atomic.Pointer[string]
 
+	// voidState is the last state that was refused because of its recovery; see void_recovery.go.
+	voidState atomic.Pointer[state.State]
+
 	// These fields serve the comparison of states; see state_doubt.go.
 	history     stateHistory
 	lastHashed  atomic.Pointer[hashedState] // caches the result of hashedServed

@@ -254,6 +254,11 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (callRespon
 	if err := n.checkCallerIsNoCopy(ctx, kind, q); err != nil {
 		return callResponse{}, err
 	}
+	if !n.isGateway() {
+		if err := n.checkCallerLogIsValid(q); err != nil {
+			return callResponse{}, err
+		}
+	}
 	if kind == callState {
 		n.polls.record(s, q.From, clock.Now())
 	}
@@ -263,8 +268,8 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (callRespon
 		}
 	}
 	if kind == callRecovered {
-		// Adopt the caller's state before checking whether the caller was removed: a disaster recovery may
-		// have undone the removal.
+		// Adopt the caller's state before checking whether the caller was removed: a recovery at another
+		// member may have undone the removal.
 		if err := n.adoptSent(ctx, q); err != nil {
 			return callResponse{}, replica.Invalid("state", "%v", err)
 		}

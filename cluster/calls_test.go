@@ -54,10 +54,10 @@ func TestRefusedCalls(t *testing.T) {
 	refused(callClaim, callRequest{}, callError{Kind: replica.KindInvalid, Field: "founder"})
 }
 
-// TestRecoveryUndoesARemoval checks that a member accepts a recovered state from a caller that it took for removed.
+// TestRecoveryUndoesARemoval checks that a member accepts the recovery of another member from a caller that it took for removed.
 func TestRecoveryUndoesARemoval(t *testing.T) {
 	h := idleHost(t)
-	recovered := recoveredBy(h.node.State(), 3)
+	recovered := recoveredBy(h.node.State(), 2)
 	h.adopt(replaceM3(h.node.State()))
 	wantEqual(t, "error", h.handle(callRecovered, callRequest{From: memberID(3), State: must(recovered.Encode())}).Err, nil)
 	wantEqual(t, "log", h.node.State().Log(), recovered.Log())

@@ -43,6 +43,7 @@ func (d *removalWatcher) depart() {
 		if !s.IsOut(d.id) {
 			if _, ok := d.consensus.leader(); !ok && shouldAskAnother(len(s.Members)) {
 				d.askAnother(s)
+				d.followVoidRecoveryIfOutvoted()
 			}
 			continue
 		}

@@ -34,7 +34,7 @@ func (n *Node) answerAsGateway() callResponse {
 
 // mayFollow reports whether this gateway may go from the state own to s.
 func (f *gatewayFollower) mayFollow(own, s *state.State) bool {
-	if _, isMember := s.Members[f.id]; !isMember {
+	if _, isMember := s.Members[f.id]; !isMember || own.VoidsLog(s.Log()) {
 		return false
 	}
 	if stateIDOf(own) == stateIDOf(s) {

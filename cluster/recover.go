@@ -141,7 +141,7 @@ func (rc *quorumRecovery) adoptNewest(ctx context.Context) ([]ring.MemberID, err
 	var all sync.WaitGroup
 	for id, m := range before.Members {
 		addr, ok := rc.peers.resolve(id)
-		if id == rc.id || m.Role != state.RoleStorage || !ok {
+		if id == rc.id || m.Role != state.RoleStorage || m.Gone || !ok {
 			continue
 		}
 		all.Go(func() {
@@ -164,7 +164,7 @@ func (rc *quorumRecovery) adoptNewest(ctx context.Context) ([]ring.MemberID, err
 		}
 		if err := rc.Adopt(r.answer.State); err != nil {
 			return nil, replica.Errorf(replica.KindPrecondition,
-				"the state that %s has can't be read: run the same release of ringd on this member: %v",
+				"the state that %s has can't be read or followed: run the same release of ringd on this member, or stop that one: %v",
 				before.NameOf(r.id), err)
 		}
 		reached = append(reached, r.id)

@@ -117,6 +117,9 @@ func (b *nodeBase) adopt(s *state.State) error {
 	if s.ClusterID != b.config.Dir.ClusterID() {
 		return fmt.Errorf("adopting state: it belongs to cluster %s, not %s", s.ClusterID, b.config.Dir.ClusterID())
 	}
+	if err := b.checkRecoveryIsValid(s); err != nil {
+		return err
+	}
 	if b.detectFork(s) {
 		return fmt.Errorf("adopting state: version %d and this member's state have different histories", s.Version)
 	}

@@ -20,6 +20,9 @@ func (b *nodeBase) release() string { return fmt.Sprintf("%.*s", releaseBytesMax
 type Status struct {
 	// HasLeader says that the member knows a leader, and IsLeader that it is the leader itself.
 	HasLeader, IsLeader bool
+	// IsStartRecorded is the result of Node.Committed. Until it is true, the member can't know whether
+	// it was removed while it was down.
+	IsStartRecorded bool
 	// Voters is how many members have a vote.
 	Voters int
 	// Term, Committed and Applied are raft's term and its indexes. They are 0 at a gateway.
@@ -39,6 +42,7 @@ func (n *Node) Status() Status {
 	s := Status{StateBytes: n.savedBytes.Load(), Releases: make(map[ring.MemberID]string)}
 	roles := n.consensus.roles()
 	leader, ok := leaderIn(roles)
+	s.IsStartRecorded = n.Committed()
 	s.HasLeader = ok
 	s.IsLeader = ok && leader == n.id
 	for _, role := range roles {

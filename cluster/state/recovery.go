@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ringd/ringd/replica"
@@ -41,13 +43,32 @@ func (s *State) SharesLog(other *State) bool { return s.Log() == other.Log() }
 // The later generation (recovery) wins. If two members began the same generation by mistake, the
 // higher member id wins, as in ring.Epoch.NextGeneration.
 func (s *State) compareLogs(other *State) int {
-	by := func(s *State) (id ring.MemberID) {
-		if s.Recovery != nil {
-			id = s.Recovery.By
-		}
-		return id
+	return s.compareLogWith(other.Ring.Epoch().Generation, other.founder())
+}
+
+// compareLogWith is compareLogs, given the generation and the founder of the other log.
+func (s *State) compareLogWith(generation uint64, founder ring.MemberID) int {
+	return cmp.Or(cmp.Compare(s.Ring.Epoch().Generation, generation), s.founder().Compare(founder))
+}
+
+// founder returns the member whose recovery began the log of s. It is zero for a cluster's first log.
+func (s *State) founder() ring.MemberID {
+	if s.Recovery == nil {
+		return ring.MemberID{}
 	}
-	return cmp.Or(cmp.Compare(s.Ring.Epoch().Generation, other.Ring.Epoch().Generation), by(s).Compare(by(other)))
+	return s.Recovery.By
+}
+
+// VoidsLog reports whether s rules out the named raft log, although that would win against the log of s.
+// It does if it lists the member that began that log as removed.
+func (s *State) VoidsLog(log string) bool {
+	number, name, _ := strings.Cut(log, ".")
+	generation, numberErr := strconv.ParseUint(number, 10, 64)
+	founder, nameErr := ring.ParseMemberID(name)
+	if numberErr != nil || nameErr != nil {
+		return false // Nobody has begun the first log of a cluster by a recovery.
+	}
+	return s.IsOut(founder) && s.compareLogWith(generation, founder) < 0
 }
 
 // Recover is RecoverWith for a member that has reached no other member.

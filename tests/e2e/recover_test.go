@@ -178,3 +178,37 @@ func TestFeedsAfterRecovery(t *testing.T) {
 	})
 	reads(strict, inGroup)
 }
+
+// TestRecoverAtARemovedMember: after a power failure, the host of a replaced member boots first. Its status
+// advises no recovery, and one that is run all the same changes nothing for the cluster.
+func TestRecoverAtARemovedMember(t *testing.T) {
+	t.Parallel()
+	c := diskCluster{t, proctest.StartWith(t, 4, keepsAddress, proctest.Args("--alarm-patience=0.02"))}
+	removed := c.Members[3]
+	removed.Kill()
+	c.Members = c.Members[:3]
+	c.eventually("remove m3", "staged")
+	c.eventually("commit --yes", "Committed")
+	settled(t, c.Members[0], c.Members...)
+	c.run("bucket-type create money --strict")
+	c.run("put --bucket-type money accounts alice 100")
+	for _, m := range c.Members {
+		m.Kill()
+	}
+
+	removed.Start()
+	alone := diskCluster{t, proctest.Of(t, removed)}
+	alone.eventually("status", "may have been removed")
+	if status := alone.Ctl().Run(t.Context(), "status").Output(); strings.Contains(status, "ringctl recover") {
+		t.Errorf("the status advises a recovery:\n%s", status)
+	}
+	alone.eventually("recover --i-accept-data-loss", "generation 2")
+	for _, m := range c.Members {
+		m.Start()
+	}
+	wait.Until(t, "the removed member exits", func() bool { return strings.Contains(removed.Log(), "was removed from the cluster") })
+	for _, m := range c.Members {
+		follows(t, m, 1)
+	}
+	c.eventually("get --bucket-type money accounts alice", "100")
+}

@@ -27,6 +27,12 @@ func takeOutLost(f ruleInput) Advice {
 		if !lacksMostVoters(f) { // an election will end by itself, unless a disk fails
 			return Advice{}
 		}
+		if !f.Cluster.IsStartRecorded {
+			return Advice{Condition: fmt.Sprintf(
+				"Start %s. %s has had no leader since its start, so it may have been removed while it was down. "+
+					"Only if it was not, and the others are lost, see docs/troubleshooting.md#most-voting-members-are-gone-for-good.",
+				joinNames(names), f.Name())}
+		}
 		return run(ifLost+", run this once, at one storage member:", "recover", "--i-accept-data-loss")
 	}
 	for _, m := range lost {
@@ -53,7 +59,10 @@ func takeOutLost(f ruleInput) Advice {
 
 // mayReplaceDisk reports whether only one member is lost, and can be rebuilt under its name without a loss of data.
 func mayReplaceDisk(f ruleInput, lost []state.Member) bool {
-	return len(lost) == 1 && !f.State.HasStaged() && !f.State.RemovalMayLoseWrites([]ring.MemberID{lost[0].ID})
+	if len(lost) != 1 || lost[0].Leaving || f.State.HasStaged() {
+		return false
+	}
+	return !f.State.RemovalMayLoseWrites([]ring.MemberID{lost[0].ID})
 }
 
 // lacksMostVoters reports whether the voters that can be reached are too few to elect a leader.
