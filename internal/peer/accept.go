@@ -124,7 +124,7 @@ func (s *session) admit(caller context.Context, first *peerpb.Hello) error {
 		err = t.checkMembers(h)
 	}
 	if err == nil {
-		err = t.starts.admit(h, s)
+		err = t.admit(h, s)
 	}
 	if err != nil {
 		t.reportRefusal(h.member, err)
@@ -134,6 +134,7 @@ func (s *session) admit(caller context.Context, first *peerpb.Hello) error {
 	s.setLink(t.link(h.member))
 	s.wire = h.wire
 	s.process = h.process
+	s.positions.init(t, h)
 	s.proof = t.callerCert(caller)
 	s.link.recordHello(h)
 	if h.shared && s.mayShare() && h.member.Compare(t.config.Self) < 0 {

@@ -71,7 +71,7 @@ func (p *frameWriter) run() error {
 		case goAway != 0:
 			return p.sendGoAway(goAway)
 		case p.heartbeat.Swap(false):
-			err = p.send(p.frame[:headerBytes], clock.Now())
+			err = p.send(p.s.positions.appendNews(p.frame[:headerBytes]), clock.Now())
 		default:
 			if cap(p.frame) > 2*socketBytes {
 				p.frame = make([]byte, headerBytes)
@@ -87,7 +87,8 @@ func (p *frameWriter) run() error {
 
 // sendGoAway sends the last frame, and waits for the end of the session.
 func (p *frameWriter) sendGoAway(firstIgnored uint64) error {
-	err := p.send(wire.AppendGoAway(p.frame[:headerBytes], firstIgnored), clock.Now())
+	frame := wire.AppendGoAway(p.frame[:headerBytes], firstIgnored)
+	err := p.send(p.s.positions.appendNews(frame), clock.Now())
 	if err == nil {
 		<-p.s.ctx.Done()
 	}
@@ -111,6 +112,7 @@ func (p *frameWriter) write() error {
 	}
 	clear(p.items)
 	if messages > 0 {
+		p.frame = p.s.positions.appendNews(p.frame)
 		if err := p.send(p.frame, now); err != nil {
 			return err
 		}

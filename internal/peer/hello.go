@@ -25,6 +25,7 @@ type hello struct {
 	process      uint64
 	log          string // the name of the raft log; only set for raft connections
 	directRaft   bool
+	seen         *peerpb.Position // nil unless the sender is a witness
 }
 
 func (t *Transport) ownHello(to ring.MemberID) *peerpb.Hello {
@@ -33,6 +34,7 @@ func (t *Transport) ownHello(to ring.MemberID) *peerpb.Hello {
 		ClusterId: t.config.ClusterID(), Member: t.config.Self[:], StartCount: t.config.StartCount(),
 		WireMin: wire.VersionMin, WireMax: t.config.WireMax, Capabilities: t.config.Capabilities,
 		Epoch: &peerpb.Epoch{Generation: epoch.Generation, Number: epoch.Number}, Process: t.process,
+		Seen: t.seenForHello(to),
 	}
 	if !to.IsZero() {
 		h.To = to[:]
@@ -57,7 +59,7 @@ func (t *Transport) parseHello(in *peerpb.Hello) (hello, error) {
 	h := hello{
 		cluster: in.GetClusterId(), start: in.GetStartCount(), capabilities: in.GetCapabilities(),
 		epoch: ring.Epoch{Generation: in.GetEpoch().GetGeneration(), Number: in.GetEpoch().GetNumber()},
-		log:   in.GetLog(), shared: in.GetShared(), process: in.GetProcess(),
+		log:   in.GetLog(), shared: in.GetShared(), process: in.GetProcess(), seen: in.GetSeen(),
 	}
 	if copy(h.member[:], in.GetMember()) != len(in.GetMember()) ||
 		len(in.GetMember()) != len(h.member) || h.member.IsZero() {

@@ -135,7 +135,7 @@ func (t *Transport) dialRaft(ctx context.Context, to raftTarget, wantsDirect boo
 	dialed := &dialedRaftConn{cancel: cancel}
 	if err == nil {
 		t.starts.meet(id)
-		err = t.starts.admit(id, dialed)
+		err = t.admit(id, dialed)
 	}
 	if err == nil && !id.directRaft {
 		dialed.tunnel = newTunnel(stream, raftAddr(t.config.Self.String()), raftAddr(to.addr), func() {
@@ -280,7 +280,7 @@ func (s *server) Raft(stream grpc.BidiStreamingServer[peerpb.Bytes, peerpb.Bytes
 		return toStatus(context.Cause(ctx))
 	}
 	in := &acceptedRaftConn{cancel: cancel}
-	if err := t.starts.admit(id, in); err != nil {
+	if err := t.admit(id, in); err != nil {
 		t.reportRefusal(id.member, err)
 		return toStatus(err)
 	}

@@ -71,7 +71,7 @@ func (t *Transport) dialDirectRaft(ctx context.Context, conn *clientConn, to raf
 	c := t.newDirectRaft(st.(*directStream))
 	h, err := t.greetDirectRaft(ctx, st, to)
 	if err == nil {
-		err = t.starts.admit(h, c)
+		err = t.admit(h, c)
 	}
 	release := func() {
 		_ = c.Close()
@@ -124,7 +124,7 @@ func (t *Transport) serveDirectRaft(caller context.Context, st *directStream, fi
 	}
 	c := t.newDirectRaft(st)
 	defer c.cancel()
-	if err := t.starts.admit(h, c); err != nil {
+	if err := t.admit(h, c); err != nil {
 		return err
 	}
 	defer t.starts.leave(h.member, c)

@@ -31,9 +31,10 @@ type session struct {
 	accepted bool         // true for an incoming connection
 	shared   bool         // both members may send requests
 
-	writer  frameWriter
-	answers answerQueue
-	heard   atomic.Int64 // when the last frame arrived, in nanoseconds since timeOrigin
+	writer    frameWriter
+	answers   answerQueue
+	positions positionExchange
+	heard     atomic.Int64 // when the last frame arrived, in nanoseconds since timeOrigin
 
 	// handled tracks the highest request id passed to the Handler. Its lock is held during
 	// Handler.Receive, so that an answer given there is sent before any shutdown notice (go-away).
@@ -215,6 +216,7 @@ func (s *session) receive() error {
 			}
 		}
 		items, err = p.Parse(items[:0], frame, now)
+		s.positions.note(&p)
 		if err := cmp.Or(s.dispatch(items, now), err); err != nil {
 			return err
 		}

@@ -91,7 +91,7 @@ func (t *Transport) admitTopics(h hello, l *topicStreamHandle) error {
 	if err := t.checkMembers(h); err != nil {
 		return err
 	}
-	return t.starts.admit(h, l)
+	return t.admit(h, l)
 }
 
 // TopicsHandler serves a pub/sub stream that another member has opened, after the handshake.

@@ -11,6 +11,8 @@ const (
 	frameEnvelope = 2<<3 | delimited
 	framePiece    = 3<<3 | delimited
 	frameGoAway   = 4<<3 | varint
+	frameStore    = 5<<3 | varint
+	frameLog      = 6<<3 | delimited
 
 	pieceData = 1<<3 | delimited
 	pieceRest = 2<<3 | varint
@@ -42,6 +44,16 @@ func AppendGoAway(frame []byte, firstIgnored uint64) []byte {
 	return appendUint(frame, frameGoAway, firstIgnored)
 }
 
+// AppendStorePosition appends to a frame how far the sender's store is synced.
+func AppendStorePosition(frame []byte, position uint64) []byte {
+	return appendUint(frame, frameStore, position)
+}
+
+// AppendLogPosition appends to a frame how far the sender's raft log is synced.
+func AppendLogPosition(frame []byte, position string) []byte {
+	return appendBytes(frame, frameLog, []byte(position))
+}
+
 // BeginsPiece reports whether a frame with the given first byte holds a piece of a large message.
 func BeginsPiece(firstByte byte) bool { return firstByte == byte(framePiece) }
 
@@ -50,13 +62,18 @@ type FrameParser struct {
 	BytesMax    int    // the largest envelope that may come in pieces
 	Interleaved bool   // other frames may come between the pieces of an envelope
 	GoAway      uint64 // set by Parse when the peer shuts down: the first request id that it ignored
-	pieces      pieceAssembler
+	// StorePosition and LogPosition are those of the last frame. They are zero if it had none.
+	StorePosition uint64
+	LogPosition   string
+	pieces        pieceAssembler
 }
 
 // Parse appends the messages of a frame to items, up to the first malformed one. The error is ErrMalformed.
 func (p *FrameParser) Parse(items []Item, frame []byte, now time.Time) (_ []Item, err error) {
 	var piece []byte
 	pieces, envelopes := 0, 0
+	p.StorePosition = 0
+	p.LogPosition = ""
 	f := fieldReader{rest: frame}
 	for err == nil && f.next() {
 		switch f.tag {
@@ -70,6 +87,10 @@ func (p *FrameParser) Parse(items []Item, frame []byte, now time.Time) (_ []Item
 			pieces++
 		case frameGoAway:
 			p.GoAway = f.n
+		case frameStore:
+			p.StorePosition = f.n
+		case frameLog:
+			p.LogPosition = string(f.bytes)
 		}
 	}
 	switch err = firstError(f.err, err); {

@@ -15,6 +15,7 @@ package wire
 //   - Version 11 adds no message. It stands for the capabilities of release 0.7. A vnode can gather
 //     transfers (replica.Transfer.Run), and add the objects to a page of versions. Earlier ones ignore both requests.
 //   - Version 12 adds no message. It stands for the capabilities of release 0.9.
+//     Frames and hellos say how far a member's disk is synced.
 const (
 	VersionMin = 4
 	VersionMax = 12
@@ -56,4 +57,7 @@ const (
 	memberScanSince  = 10 // one page of a range for all partitions of a member (MemberScan)
 	messagesSince    = 10 // messages between entities (replica.TargetMessages)
 	jsonPatchesSince = 10 // forwarded writes with Patch.Format, or with both a Patch and a Step
+
+	// Release 0.9.
+	PositionsSince = 12 // members tell each other how far their disks are synced
 )
