@@ -24,7 +24,8 @@ type nodeBase struct {
 	// process is a random number, not 0, that tells this process from others with the same id.
 	process uint64
 
-	progress *progressFile
+	progress  *progressFile
+	positions positionTracker
 	// stateLost says why the member had no usable cluster state when the Node was created, although it
 	// belongs to a cluster.
 	stateLost error
@@ -75,6 +76,7 @@ func newNodeBase(config Config, transport Transport) *nodeBase {
 		failed: make(chan error, 1), wake: make(chan struct{}, 1), otherLog: make(chan struct{}, 1),
 		doubted: make(chan struct{}, 1), process: rand.Uint64() | 1,
 	}
+	b.positions.init(b.progress.get().Missed)
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	return b
 }

@@ -135,6 +135,8 @@ type callResponse struct {
 	Nonce  string `json:"nonce,omitempty"`
 	// SawStart is true if the answering process has seen the caller run as callRequest.Starts; see Node.MayBeRestored.
 	SawStart bool `json:"saw_start,omitempty"`
+	// Seen is where the answering process has last seen the caller's disk. Releases up to 0.8 omit it.
+	Seen seenPosition `json:"seen,omitzero"`
 }
 
 // callError is a replica.Error in an answer.
@@ -335,7 +337,11 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (callRespon
 	default:
 		return callResponse{}, replica.ReasonUnknownCall.Errorf("%q is no call that this member knows", kind)
 	}
-	return n.report(q)
+	a, err := n.report(q)
+	if kind == callReturn {
+		a.Seen = n.seenOf(q.From)
+	}
+	return a, err
 }
 
 // answerProbe answers callClock, which also serves to find out who runs at an address.

@@ -55,6 +55,9 @@ func (s *logStorage) open() (*logFile, error) {
 	case err != nil:
 		return nil, fmt.Errorf("the log's file can't be opened: %w; if that lasts, remove %s and start again: the member then copies the log from the others",
 			err, s.filePath())
+	case errors.Is(damage, errLogRolledBack):
+		event.DiskRolledBack.Report(s.log, "raft_log", true)
+		err = s.discard()
 	case damage != nil:
 		if !s.hasLostFork {
 			event.RaftLogDamaged.Report(s.log, "log", s.dir, "error", damage)
@@ -75,11 +78,39 @@ func (s *logStorage) open() (*logFile, error) {
 	f.written = func(summary logSummary) {
 		summary.Name = s.name
 		s.progress.advance(func(p *progress) { p.Log = summary })
+		s.logWritten(summary)
 	}
-	if err := errors.Join(f.addChecksums(), s.snapshots.addChecksums(s.log)); err != nil {
+	if err := errors.Join(s.announce(f), f.addChecksums(), s.snapshots.addChecksums(s.log)); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
+}
+
+// announce publishes the position of a log that was just opened.
+func (s *logStorage) announce(f *logFile) error {
+	current, err := f.summary()
+	if err != nil {
+		return err
+	}
+	current.Name = s.name
+	found := current
+	found.Transaction-- // opening the file has committed one
+	if err := s.logOpened(found); err != nil {
+		return err
+	}
+	s.logWritten(current)
+	return nil
+}
+
+var errLogRolledBack = errors.New("another member has seen later writes of this log")
+
+// checkNotRolledBack returns errLogRolledBack if a witness has seen the log further on than f.
+func (s *logStorage) checkNotRolledBack(f *logFile) error {
+	has, err := f.summary()
+	if err == nil && has.isBefore(s.positions.seenLog(s.name)) {
+		return errLogRolledBack
+	}
+	return err
 }
 
 // findDamage says why raft must not use the log, or returns nil if the log is intact or new. It
@@ -92,6 +123,9 @@ func (s *logStorage) findDamage() (damage, err error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		isNew := !hadEntries && s.noted().Transaction == 0 && isMissing(filepath.Join(s.dir, damagedDir))
+		if isNew && s.positions.seenLog(s.name).Transaction > 0 {
+			return errLogRolledBack, nil // The disk is from before the recovery that began this log.
+		}
 		if isNew {
 			return nil, nil
 		}
@@ -111,6 +145,9 @@ func (s *logStorage) findDamage() (damage, err error) {
 	if damage == nil {
 		damage = f.checkEntries()
 	}
+	if damage == nil {
+		damage = s.checkNotRolledBack(f)
+	}
 	if damage != nil {
 		return fmt.Errorf("checking %s: %w", f.path, damage), nil
 	}
@@ -121,7 +158,7 @@ func (s *logStorage) findDamage() (damage, err error) {
 // the whole log, as it does to a new member. Two things keep raft safe:
 //   - The member abstains until it has regained every entry that it may have acknowledged.
 //     Otherwise it could help to elect a leader that lacks such an entry.
-//   - It keeps its term. Otherwise it could help a deposed leader to commit.
+//   - It keeps its term, or the later one that a witness has seen. Otherwise it could help a deposed leader to commit.
 //
 // The log's file goes first and comes back last, so that after a crash the next start repeats the job.
 func (s *logStorage) discard() error {
@@ -131,7 +168,8 @@ func (s *logStorage) discard() error {
 	if err := durable.MakeDir(s.snapshots.dir); err != nil {
 		return err
 	}
-	next := logSummary{Name: s.name, Discards: s.noted().Discards + 1, Term: s.noted().Term}
+	noted, seen := s.noted(), s.positions.seenLog(s.name)
+	next := logSummary{Name: s.name, Discards: max(noted.Discards, seen.Discards) + 1, Term: max(noted.Term, seen.Term)}
 	if err := s.progress.takeBack(func(p *progress) { p.Log = next }); err != nil {
 		return err
 	}

@@ -73,6 +73,8 @@ type Config struct {
 	// RebuildSources returns the members that are up, and have all their data of the partitions that
 	// they share with a lost member. With nil, all members that are up count.
 	RebuildSources func(ctx context.Context, lost ring.MemberID) map[ring.MemberID]bool
+	// Seen returns the last Node.Position that another member has told this process. It may be nil.
+	Seen func(ring.MemberID) (store uint64, log string)
 	// Bootstrap makes the member create a cluster, if its data directory belongs to none and none is
 	// found at the Join addresses. The fields Partitions and Replicas configure that cluster.
 	Bootstrap            bool

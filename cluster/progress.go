@@ -19,6 +19,8 @@ type progress struct {
 	Member ring.MemberID    `json:"member"`
 	Log    logSummary       `json:"log"`
 	State  stateFingerprint `json:"state"`
+	// Missed is a position that a witness has seen, and that the disk was found to lack; see rollback.go.
+	Missed diskPosition `json:"missed,omitzero"`
 }
 
 // progressBytes is the size of datadir.ProgressFile. It is fixed, so that the file can be overwritten in place.

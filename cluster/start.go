@@ -103,6 +103,9 @@ func (sc *startRecorder) rejoin(ctx context.Context) (asked []string, _ error) {
 		if r.answer.SawStart {
 			sc.mayBeRestored = false
 		}
+		if err := sc.checkSeen(r.answer.Seen.Store, r.answer.Seen.Log); err != nil {
+			return nil, err
+		}
 		if r.err != nil && state.IsRefusal(r.err) && !isOtherCluster(r.err) {
 			return nil, fmt.Errorf("rejoining the cluster at %s: %w", r.addr, r.err)
 		}

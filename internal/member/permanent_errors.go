@@ -31,8 +31,11 @@ func HasLeft(err error) bool {
 	return errors.Is(err, cluster.ErrLeft) || replica.ReasonOf(err) == replica.ReasonLeft
 }
 
-// NeedsRestart reports whether a member has ended with err only to take the cluster state of the majority.
-func NeedsRestart(err error) bool { return errors.Is(err, cluster.ErrStateDiscarded) }
+// NeedsRestart reports whether a member has ended with err only to take the cluster state of the majority,
+// or to get back what its disk has lost.
+func NeedsRestart(err error) bool {
+	return errors.Is(err, cluster.ErrStateDiscarded) || errors.Is(err, cluster.ErrRolledBack)
+}
 
 // IsLasting reports whether a member's failure is permanent, so that a restart is useless until an
 // operator intervenes. This is the case if the cluster has refused the member, or if the callback

@@ -166,16 +166,6 @@ func TestRestarts(t *testing.T) {
 	restart(time.Minute)
 	equal(t, "actor after a counted start", actor(), first)
 
-	// The store goes back to an earlier clean stop, whose actor has written more since. By the count of starts
-	// alone, the store would seem to be up to date.
-	stop(t, m)
-	backup := t.TempDir()
-	must(t, os.CopyFS(backup, os.DirFS(m.dir.Path("store"))))
-	restart(time.Minute)
-	put(t, m, keyIn(m, "default", 3), "lost")
-	stop(t, m)
-	must(t, os.RemoveAll(m.dir.Path("store")))
-	must(t, os.CopyFS(m.dir.Path("store"), os.DirFS(backup)))
 	restart(0)
 	if actor() == first {
 		t.Error("the actor survived a start that was not counted")
@@ -183,6 +173,28 @@ func TestRestarts(t *testing.T) {
 	for _, k := range keys {
 		equal(t, "values", values(t, m, k), []string{"v"})
 	}
+
+	// The store goes back to an earlier clean stop. By the count of starts alone, it would seem to be up to date.
+	stop(t, m)
+	backup := t.TempDir()
+	must(t, os.CopyFS(backup, os.DirFS(m.dir.Path("store"))))
+	restart(time.Minute)
+	put(t, m, keyIn(m, "default", 3), "lost")
+	wait.Until(t, "the witness has seen the write", func() bool {
+		own, _ := m.node.Position()
+		seen, _ := witness.peers.Seen(m.dir.ID())
+		return seen == own
+	})
+	stop(t, m)
+	must(t, os.RemoveAll(m.dir.Path("store")))
+	must(t, os.CopyFS(m.dir.Path("store"), os.DirFS(backup)))
+	restart(0)
+	equal(t, "a rolled-back store begins a new era", eraOfStore(m), 1)
+}
+
+func eraOfStore(m *Member) uint64 {
+	position, _ := m.node.Position()
+	return position >> cluster.StoreEraShift
 }
 
 // Package cluster recognises the refusals of another cluster and of another raft log.

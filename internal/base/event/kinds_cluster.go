@@ -66,6 +66,8 @@ var (
 	PlacementFlagsIgnored = warning("placement_flags_ignored",
 		"--zone and --weight are ignored, because the cluster state has other values: change those with ringctl set-zone and ringctl set-weight")
 	RaftError      = failure("raft_error", "raft reports an error").perMinute(6)
+	DiskRolledBack = failure("disk_rolled_back",
+		"another member has seen this member's disk further on, so it was put back to a snapshot or has lost synced writes: this member gets its data back from the others before it answers reads or votes")
 	RaftLogDamaged = failure("raft_log_damaged",
 		"the raft log is damaged: this member takes it over from the others, and does not vote until it has it; if the members get no leader, ringctl recover begins another with what this member knows")
 	RaftLogUnwritable = failure("raft_log_unwritable",

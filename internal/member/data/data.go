@@ -95,7 +95,10 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 
 func (d *Store) startVnodes() (err error) {
 	clusterState := d.config.Node.State()
-	if err := identifyStore(d.engine, d.config.Dir, clusterState, d.config.Logger); err != nil {
+	if err := identifyStore(d.engine, d.config.Dir, clusterState, d.config.Node.StoreSeenAt(), d.config.Logger); err != nil {
+		return err
+	}
+	if err := announceStore(d.engine, d.config.Dir, d.config.Node); err != nil {
 		return err
 	}
 	d.readMetrics()

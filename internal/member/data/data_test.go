@@ -113,7 +113,7 @@ func TestOnlyAWholeJournalIsReplayedAfterALoss(t *testing.T) {
 		must(t, errors.Join(err, os.WriteFile(c.Dir.Path("store/damaged.json"), list, 0o600)))
 
 		store = openStoreIn(t, c.Dir.Path(datadir.StoreDir))
-		must(t, identifyStore(store, c.Dir, c.Node.State(), discard))
+		must(t, identifyStore(store, c.Dir, c.Node.State(), 0, discard))
 		value, err := store.Get(key)
 		must(t, err)
 		equal(t, "old, new", []bool{string(value) == "old", string(value) == "new"}, []bool{false, !isEndLost})

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
@@ -24,8 +26,10 @@ import (
 // The vnodes of an emptied or replaced store would answer "not found" for writes that they had
 // acknowledged. So identifyStore marks them as incomplete, which makes them restore their data from
 // the other owners before they answer reads. It also marks the vnodes that had data in corrupt
-// blocks.
-func identifyStore(store *pebblestore.Store, dir *cluster.Dir, clusterState *state.State, log *slog.Logger) error {
+// blocks, and all vnodes if the store is behind seenAt, the position at which a witness has seen it.
+func identifyStore(
+	store *pebblestore.Store, dir *cluster.Dir, clusterState *state.State, seenAt uint64, log *slog.Logger,
+) error {
 	name, err := dir.Store()
 	if err != nil {
 		return err
@@ -34,14 +38,22 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, clusterState *sta
 	whole := false
 	if named {
 		whole, err = hasName(store, corrupt, name)
-		isIntact := whole && len(corrupt) == 0
-		if err != nil || isIntact {
+		if err != nil {
 			return err
 		}
+	}
+	isReplaced := named && !whole
+	isRolledBack := !isReplaced && positionOf(name, store.FoundAt()) < seenAt
+	if whole && len(corrupt) == 0 && !isRolledBack {
+		return nil
 	}
 	if len(corrupt) > 0 {
 		// The process that found the corruption has exited, so this one raises the alarm.
 		event.StoreCorrupt.Report(log, "detail", "this start has discarded the unreadable blocks")
+	}
+	if isRolledBack && !slices.ContainsFunc(corrupt, hasAllKeys) {
+		event.DiskRolledBack.Report(log, "store", true)
+		corrupt = []storage.Range{storage.AllRange()} // the lost writes may have changed any key
 	}
 	b := new(storage.Batch)
 	if journals := storage.JournalsRange(); journals.Overlaps(corrupt) {
@@ -52,15 +64,17 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, clusterState *sta
 		return err
 	}
 	vnode.LoseIndexes(b, corrupt)
-	if named {
+	if named || isRolledBack {
 		n, err := markLost(b, store, dir, clusterState, whole, corrupt)
 		if err != nil {
 			return err
 		}
 		event.StoreIncomplete.Report(log, "partitions", n, "corrupt_keys", describeKeys(clusterState.Ring, corrupt))
 	}
-	if !whole {
-		name = fmt.Sprintf("%016x", randomUint64())
+	if !named && !isRolledBack {
+		name = newStoreName(0)
+	} else if !whole || slices.ContainsFunc(corrupt, hasAllKeys) {
+		name = newStoreName(max(eraOf(name), seenAt>>cluster.StoreEraShift) + 1)
 	}
 	for _, key := range storage.SentinelKeys() {
 		b.Set(key, []byte(name))
@@ -75,6 +89,32 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, clusterState *sta
 	// Record the store's name in the data directory only after the store has saved it. Otherwise a
 	// crash in between would look like data loss.
 	return errors.Join(dir.SetStore(name), store.Forget())
+}
+
+// newStoreName returns a random name that ends with the given era. A store that has lost its latest
+// writes counts them a second time. The new era puts its positions above all that witnesses have seen.
+func newStoreName(era uint64) string { return fmt.Sprintf("%016x.%d", randomUint64(), era) }
+
+// eraOf returns the era in the name of a store. It is 0 for the names of releases up to 0.8.
+func eraOf(name string) uint64 {
+	_, suffix, _ := strings.Cut(name, ".")
+	era, _ := strconv.ParseUint(suffix, 10, 64-cluster.StoreEraShift)
+	return era
+}
+
+// positionOf returns the position that witnesses keep, for the named store at the engine's own position.
+func positionOf(name string, inEngine uint64) uint64 {
+	return eraOf(name)<<cluster.StoreEraShift + inEngine
+}
+
+// announceStore makes the node tell witnesses the store's position. Call it after identifyStore.
+func announceStore(store *pebblestore.Store, dir *cluster.Dir, node *cluster.Node) error {
+	name, err := dir.Store()
+	if err != nil {
+		return err
+	}
+	eraStart := positionOf(name, 0)
+	return node.StoreOpened(eraStart+store.FoundAt(), func() uint64 { return eraStart + store.Position() })
 }
 
 // markLost marks the partitions that overlap the corrupt ranges as incomplete. If hasName is false,

@@ -29,7 +29,7 @@ func TestIdentifyStore(t *testing.T) {
 		for p := range 8 {
 			setRecord(t, store, entry(p), []byte("entry"))
 		}
-		must(t, identifyStore(store, dir, clusterState, discard))
+		must(t, identifyStore(store, dir, clusterState, 0, discard))
 		for p := range 8 {
 			if errOf(store.Get(entry(p))) != nil {
 				partitions = append(partitions, p)
@@ -96,5 +96,5 @@ func TestIdentifyStore(t *testing.T) {
 	_, err = markLost(new(storage.Batch), &faultyStore{Engine: store, err: errDisk}, dir, clusterState, false, nil)
 	says(t, err, errDisk.Error())
 	must(t, store.Close())
-	says(t, identifyStore(store, dir, clusterState, discard), "the name of the store")
+	says(t, identifyStore(store, dir, clusterState, 0, discard), "the name of the store")
 }

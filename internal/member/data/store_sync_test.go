@@ -32,7 +32,7 @@ func TestDirectoryNamesTheStoreOnlyAfterItsSync(t *testing.T) {
 	store, err := pebblestore.Open("store", o)
 	must(t, err)
 	isNaming.Store(true)
-	must(t, identifyStore(store, c.Dir, c.Node.State(), discard))
+	must(t, identifyStore(store, c.Dir, c.Node.State(), 0, discard))
 	close(named)
 	must(t, store.Close())
 	equal(t, "the start has ended before the sync", isEarly.Load(), false)
