@@ -45,7 +45,7 @@ func (x *Executor) load(id ring.PartitionID) error {
 			return err
 		}
 	}
-	if x.config.MayBeRestored {
+	if x.config.MayBeRestored || p.ownership.isIncomplete {
 		p.skipForgottenTerms()
 	}
 	totals, err := p.hints.Totals()

@@ -9,7 +9,10 @@ import (
 
 // skipForgottenTerms closes the Paxos terms that this vnode may have known before it was put back
 // from a snapshot. An owner with a later snapshot may still have states of those terms, and may come
-// back late. Each new state of a strict key then has a higher ballot than these.
+// back late. Each new state of a strict key then has a higher ballot than these, and than the fencing
+// tokens that clients got from them.
+//
+// A vnode that has lost data gets its terms back from the other owners, so it only skips where it has none.
 func (p *partition) skipForgottenTerms() {
 	isStrict := make(map[int]bool)
 	for _, t := range p.view.Types {
@@ -17,7 +20,8 @@ func (p *partition) skipForgottenTerms() {
 	}
 	for class := 1; class <= p.view.Classes().Count(); class++ {
 		owners := p.view.OwnersOf(p.id, class)
-		if !isStrict[class] || len(owners) < 2 || !slices.Contains(owners, p.view.Self) {
+		mayHaveForgotten := p.x.config.MayBeRestored || len(owners) == 1
+		if !isStrict[class] || !mayHaveForgotten || !slices.Contains(owners, p.view.Self) {
 			continue
 		}
 		proposer := register.Proposer{
