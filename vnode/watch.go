@@ -15,10 +15,10 @@ import (
 
 const (
 	// watchesMax bounds the number of backups for which an executor tracks transactions. At the limit,
-	// a new backup evicts the oldest, which has probably died.
+	// a new backup evicts the one that has been silent longest, which has probably died.
 	watchesMax = 4
 	// watchBytesMax bounds the memory for the keys that one transactionWatch tracks. Beyond it, the
-	// watch discards its keys, and the backup's requests fail.
+	// watch discards its keys, and its vnodes have to begin again. A backup takes the keys every second.
 	watchBytesMax = 4 << 20
 	// watchedKeyBytes is the memory overhead of a watched key, besides its type, bucket and name.
 	watchedKeyBytes = 64
@@ -43,9 +43,22 @@ type transactionWatch struct {
 type vnodeTransactionWatch struct {
 	incarnation uint64
 	nextRound   int
-	// keys holds the keys to report to the backup. A key maps to true while it is still part of a transaction.
-	keys map[replica.Key]bool
+	// keys holds the keys to report to the backup.
+	keys map[replica.Key]watchedKeyState
 }
+
+// watchedKeyState says for how long a watch still has to report a key.
+type watchedKeyState uint8
+
+const (
+	// keySpans means that the key is part of a transaction.
+	keySpans watchedKeyState = iota + 1
+	// keySettled means that the transaction has ended since the key was last reported.
+	keySettled
+	// keyReported means that the key was reported as settled. It stays until the next round, because the answer may
+	// get lost.
+	keyReported
+)
 
 func watchedBytesOf(k replica.Key) int {
 	return watchedKeyBytes + len(k.Type) + len(k.Bucket) + len(k.Key)
@@ -60,14 +73,17 @@ func (w *transactionWatch) update(id ring.PartitionID, k replica.Key, o causal.O
 	if v == nil {
 		return
 	}
-	spans := register.SpansKeys(k, o)
-	if _, isKnown := v.keys[k]; !isKnown {
-		if !spans {
-			return
+	was, isKnown := v.keys[k]
+	if !register.SpansKeys(k, o) {
+		if was == keySpans {
+			v.keys[k] = keySettled
 		}
+		return
+	}
+	if !isKnown {
 		w.bytes += watchedBytesOf(k)
 	}
-	v.keys[k] = spans
+	v.keys[k] = keySpans
 	if w.isFull() {
 		clear(w.vnodes)
 	}
@@ -79,11 +95,15 @@ func (p *partition) updateWatches(k replica.Key, o causal.Object) {
 	}
 }
 
-func (x *Executor) findWatch(id uint64) *transactionWatch {
-	if i := slices.IndexFunc(x.watches, func(w *transactionWatch) bool { return w.id == id }); i >= 0 {
-		return x.watches[i]
+// useWatch returns the watch with the given id, or nil. It moves the watch to the end of x.watches.
+func (x *Executor) useWatch(id uint64) *transactionWatch {
+	i := slices.IndexFunc(x.watches, func(w *transactionWatch) bool { return w.id == id })
+	if i < 0 {
+		return nil
 	}
-	return nil
+	w := x.watches[i]
+	x.watches = append(slices.Delete(x.watches, i, i+1), w)
+	return w
 }
 
 func (p *partition) watchTransactions(m replica.WatchTransactions) (answer replica.WatchTransactionsAnswer, err error) {
@@ -112,7 +132,7 @@ func (p *partition) beginWatch(id uint64) error {
 	if err := p.batch.AwaitRecords(unsettled); err != nil {
 		return err
 	}
-	w := p.x.findWatch(id)
+	w := p.x.useWatch(id)
 	if w == nil {
 		if len(p.x.watches) == watchesMax {
 			p.x.watches = slices.Delete(p.x.watches, 0, 1)
@@ -120,8 +140,16 @@ func (p *partition) beginWatch(id uint64) error {
 		w = &transactionWatch{id: id, vnodes: make(map[ring.PartitionID]*vnodeTransactionWatch)}
 		p.x.watches = append(p.x.watches, w)
 	}
-	v := &vnodeTransactionWatch{incarnation: p.ownership.incarnation, keys: make(map[replica.Key]bool)}
-	w.vnodes[p.id] = v
+	if w.isFull() {
+		w.bytes = 0
+	}
+	v := w.vnodes[p.id]
+	if v == nil { // otherwise the keys stay, because the request may be a late duplicate
+		v = &vnodeTransactionWatch{keys: make(map[replica.Key]watchedKeyState)}
+		w.vnodes[p.id] = v
+	}
+	v.incarnation = p.ownership.incarnation
+	v.nextRound = 0
 	for _, k := range unsettled {
 		s, err := p.load(k)
 		if err != nil {
@@ -133,10 +161,10 @@ func (p *partition) beginWatch(id uint64) error {
 	return nil
 }
 
-// takeWatched returns the keys that have been part of a multi-key transaction since the backup last
-// asked. It then forgets those whose transaction has ended.
+// takeWatched returns the keys that have been part of a multi-key transaction since the round before
+// m.Round. The latest round may be repeated.
 func (p *partition) takeWatched(m replica.WatchTransactions) ([]replica.Key, error) {
-	w := p.x.findWatch(m.ID)
+	w := p.x.useWatch(m.ID)
 	if w == nil {
 		return nil, errNoWatch
 	}
@@ -144,16 +172,22 @@ func (p *partition) takeWatched(m replica.WatchTransactions) ([]replica.Key, err
 		return nil, errWatchFull
 	}
 	v := w.vnodes[p.id]
-	if v == nil || v.incarnation != p.ownership.incarnation || v.nextRound != m.Round {
+	if v == nil || v.incarnation != p.ownership.incarnation {
 		return nil, errNoWatch
 	}
-	v.nextRound++
-	keys := slices.SortedFunc(maps.Keys(v.keys), replica.Key.Compare)
-	for _, k := range keys {
-		if !v.keys[k] {
+	isRepeated := m.Round == v.nextRound-1
+	if m.Round != v.nextRound && !isRepeated {
+		return nil, errNoWatch
+	}
+	v.nextRound = m.Round + 1
+	for k, state := range v.keys {
+		switch {
+		case state == keyReported && !isRepeated:
 			delete(v.keys, k)
 			w.bytes -= watchedBytesOf(k)
+		case state == keySettled:
+			v.keys[k] = keyReported
 		}
 	}
-	return keys, nil
+	return slices.SortedFunc(maps.Keys(v.keys), replica.Key.Compare), nil
 }

@@ -27,6 +27,7 @@ func TestAWatchReportsTransactionsOverSeveralKeys(t *testing.T) {
 	b.answers(watchRound(2), reported)
 	b.lead(foreignStep(replica.StepRelease))
 	b.answers(watchRound(3), reported)
+	b.answers(watchRound(3), reported) // the first answer was lost
 	b.lead(proposal("plain"))
 	locked := b.lead(proposedStep(replica.StepLock, replica.Proposed{}))
 	b.answers(watchRound(4), none)
@@ -41,7 +42,10 @@ func TestAWatchReportsTransactionsOverSeveralKeys(t *testing.T) {
 func TestAWatchThatMayHaveMissedKeysRefuses(t *testing.T) {
 	for name, fault := range map[string]func(*bench){
 		"crash":       func(b *bench) { b.crash() },
-		"lost answer": func(b *bench) { b.do(watchRound(1)) },
+		"later round": func(b *bench) {
+			b.do(watchRound(1))
+			b.do(watchRound(2))
+		},
 		"end":         func(b *bench) { b.do(replica.WatchTransactions{ID: 1, Ends: true}) },
 		"later watches": func(b *bench) {
 			for id := range uint64(4) {
@@ -61,6 +65,12 @@ func TestAWatchThatMayHaveMissedKeysRefuses(t *testing.T) {
 			b.do(watchRound(0))
 			fault(b)
 			b.refuses(replica.KindPrecondition, watchRound(1))
+			if name == "too many keys" {
+				b.refuses(replica.KindPrecondition, watchRound(2))
+				return
+			}
+			b.do(watchRound(0))
+			b.answers(watchRound(1), replica.WatchTransactionsAnswer{})
 		})
 	}
 }

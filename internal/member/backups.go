@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/internal/backup/objects"
 	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/bulk/extsort"
 	"github.com/ringd/ringd/internal/member/backups"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/ring"
@@ -58,7 +59,16 @@ func (m *Member) newBackups() *backups.Service {
 		Call:    m.callMember,
 
 		StoreBytes: func() int64 { return m.Disk().StoreBytes },
+		Scratch:    extsort.Space{Dir: m.config.DataDir, CheckRoom: m.checkScratchRoom},
 	})
+}
+
+// checkScratchRoom keeps a backup's temporary file well away from the reserve, below which clients' writes fail.
+func (m *Member) checkScratchRoom() error {
+	if disk := m.Disk(); disk.FreeBytes < disk.ReserveBytes+disk.ReserveBytes/2 {
+		return errors.New("the disk is too full for the values that transactions have changed during the backup: free some space")
+	}
+	return nil
 }
 
 // callMember calls handler.Control at a member, which may be this one.

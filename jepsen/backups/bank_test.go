@@ -78,15 +78,9 @@ func testBank(t *testing.T, kills bool) {
 	listed, err := c.list("list")
 	c.must(err)
 	made := slices.DeleteFunc(listed.Backups, func(b *backup) bool { return b.Number <= opened.Number })
-	marked := c.startCluster(1, 2*partitions).judgeTotals(banks, made)
-	t.Logf("%d backups, of which these are marked: %v", len(made), marked)
-	switch {
-	case len(made) < *bankBackups:
+	c.startCluster(1, 2*partitions).judgeTotals(banks, made)
+	if len(made) < *bankBackups {
 		t.Errorf("%d backups were made, and fewer are listed", *bankBackups)
-	case !kills && len(marked) > 0:
-		t.Error("backups are marked although no member has failed")
-	case len(marked) == len(made):
-		t.Error("all backups are marked, so the scenario has shown nothing")
 	}
 }
 
@@ -112,23 +106,19 @@ func (c *cluster) killDuringBackup() {
 	restartKilled(c.Cluster)
 }
 
-// judgeTotals restores each backup, and demands the exact totals unless it is marked. It returns the numbers of the marked ones.
-func (c *cluster) judgeTotals(banks []*bank, backups []*backup) (marked []int) {
+// judgeTotals restores each backup, and demands the exact totals.
+func (c *cluster) judgeTotals(banks []*bank, backups []*backup) {
 	previous := make(map[*bank][]int)
 	changed := make(map[*bank]int)
 	for _, made := range backups {
-		isMarked := made.NotWholeBecause != ""
-		if notes := c.restore(made, "--overwrite"); strings.Contains(notes, "may have transactions in part") != isMarked {
+		notes := c.restore(made, "--overwrite")
+		if made.NotWholeBecause != "" || strings.Contains(notes, "may have transactions in part") {
 			c.t.Errorf("%v has the mark %q, and its restore says %q", made, made.NotWholeBecause, notes)
-		}
-		if isMarked {
-			c.t.Logf("%v is marked: %s", made, made.NotWholeBecause)
-			marked = append(marked, made.Number)
 		}
 		for _, b := range banks {
 			balances := b.read(c)
-			if sum(balances) != total && !isMarked {
-				c.t.Errorf("%s: %v is not marked, and its total is off by %d", b.name, made, sum(balances)-total)
+			if sum(balances) != total {
+				c.t.Errorf("%s: the total of %v is off by %d", b.name, made, sum(balances)-total)
 			}
 			if !slices.Equal(balances, previous[b]) {
 				changed[b]++
@@ -142,7 +132,6 @@ func (c *cluster) judgeTotals(banks []*bank, backups []*backup) (marked []int) {
 			c.t.Errorf("%s: transfers have preceded %d backups, but only %d have new balances", b.name, *bankBackups, changed[b])
 		}
 	}
-	return marked
 }
 
 func sum(balances []int) (n int) {

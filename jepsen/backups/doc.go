@@ -15,8 +15,7 @@
 // # TestBank
 //
 // Clients transfer money over HTTP, by MULTI and by scripts, while the members make backups. Each
-// backup has to restore the exact total. Only if members are killed may it instead be marked, by
-// both "backup list" and "restore".
+// backup has to restore the exact total. That also holds if members are killed.
 //
 // # TestBackups
 //

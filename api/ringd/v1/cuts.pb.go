@@ -30,7 +30,11 @@ type WatchTransactionsRequest struct {
 	// hold has all members delay new transactions over several keys, for a second at most.
 	Hold bool `protobuf:"varint,3,opt,name=hold,proto3" json:"hold,omitempty"`
 	// end ends the watch and the hold. The response is then empty.
-	End           bool `protobuf:"varint,4,opt,name=end,proto3" json:"end,omitempty"`
+	End bool `protobuf:"varint,4,opt,name=end,proto3" json:"end,omitempty"`
+	// reports_gaps has the response say where the cluster can't know all keys. Without it, the call then fails.
+	ReportsGaps bool `protobuf:"varint,5,opt,name=reports_gaps,json=reportsGaps,proto3" json:"reports_gaps,omitempty"`
+	// adds_owners has new owners, and owners that have missed a call, begin to watch. An owner that hangs delays the call.
+	AddsOwners    bool `protobuf:"varint,6,opt,name=adds_owners,json=addsOwners,proto3" json:"adds_owners,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -93,11 +97,27 @@ func (x *WatchTransactionsRequest) GetEnd() bool {
 	return false
 }
 
+func (x *WatchTransactionsRequest) GetReportsGaps() bool {
+	if x != nil {
+		return x.ReportsGaps
+	}
+	return false
+}
+
+func (x *WatchTransactionsRequest) GetAddsOwners() bool {
+	if x != nil {
+		return x.AddsOwners
+	}
+	return false
+}
+
 type WatchTransactionsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// keys are sorted by bucket type, bucket and key.
-	Keys          []*Key `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
-	Cursor        []byte `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Keys   []*Key `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
+	Cursor []byte `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// gaps are sorted by bucket type.
+	Gaps          []*WatchGap `protobuf:"bytes,3,rep,name=gaps,proto3" json:"gaps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -146,19 +166,100 @@ func (x *WatchTransactionsResponse) GetCursor() []byte {
 	return nil
 }
 
+func (x *WatchTransactionsResponse) GetGaps() []*WatchGap {
+	if x != nil {
+		return x.Gaps
+	}
+	return nil
+}
+
+// WatchGap names partitions of a bucket type in which transactions may have used keys that no call names. A backup reads
+// them again, after a call that reports no gap.
+type WatchGap struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	BucketType string                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
+	Partitions []uint32               `protobuf:"varint,2,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`
+	// reason is for an operator.
+	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchGap) Reset() {
+	*x = WatchGap{}
+	mi := &file_ringd_v1_cuts_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchGap) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchGap) ProtoMessage() {}
+
+func (x *WatchGap) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_cuts_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchGap.ProtoReflect.Descriptor instead.
+func (*WatchGap) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_cuts_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *WatchGap) GetBucketType() string {
+	if x != nil {
+		return x.BucketType
+	}
+	return ""
+}
+
+func (x *WatchGap) GetPartitions() []uint32 {
+	if x != nil {
+		return x.Partitions
+	}
+	return nil
+}
+
+func (x *WatchGap) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 var File_ringd_v1_cuts_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_cuts_proto_rawDesc = "" +
 	"\n" +
-	"\x13ringd/v1/cuts.proto\x12\bringd.v1\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\"\x8a\x01\n" +
+	"\x13ringd/v1/cuts.proto\x12\bringd.v1\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\"\xce\x01\n" +
 	"\x18WatchTransactionsRequest\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\fR\x06cursor\x120\n" +
 	"\x14skipped_bucket_types\x18\x02 \x03(\tR\x12skippedBucketTypes\x12\x12\n" +
 	"\x04hold\x18\x03 \x01(\bR\x04hold\x12\x10\n" +
-	"\x03end\x18\x04 \x01(\bR\x03end\"V\n" +
+	"\x03end\x18\x04 \x01(\bR\x03end\x12!\n" +
+	"\freports_gaps\x18\x05 \x01(\bR\vreportsGaps\x12\x1f\n" +
+	"\vadds_owners\x18\x06 \x01(\bR\n" +
+	"addsOwners\"~\n" +
 	"\x19WatchTransactionsResponse\x12!\n" +
 	"\x04keys\x18\x01 \x03(\v2\r.ringd.v1.KeyR\x04keys\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\fR\x06cursor2n\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x12&\n" +
+	"\x04gaps\x18\x03 \x03(\v2\x12.ringd.v1.WatchGapR\x04gaps\"c\n" +
+	"\bWatchGap\x12\x1f\n" +
+	"\vbucket_type\x18\x01 \x01(\tR\n" +
+	"bucketType\x12\x1e\n" +
+	"\n" +
+	"partitions\x18\x02 \x03(\rR\n" +
+	"partitions\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason2n\n" +
 	"\x04Cuts\x12f\n" +
 	"\x11WatchTransactions\x12\".ringd.v1.WatchTransactionsRequest\x1a#.ringd.v1.WatchTransactionsResponse\"\b\x82\x90\x1c\x04\b\x04\x10\x01B-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
 
@@ -174,21 +275,23 @@ func file_ringd_v1_cuts_proto_rawDescGZIP() []byte {
 	return file_ringd_v1_cuts_proto_rawDescData
 }
 
-var file_ringd_v1_cuts_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_ringd_v1_cuts_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_ringd_v1_cuts_proto_goTypes = []any{
 	(*WatchTransactionsRequest)(nil),  // 0: ringd.v1.WatchTransactionsRequest
 	(*WatchTransactionsResponse)(nil), // 1: ringd.v1.WatchTransactionsResponse
-	(*Key)(nil),                       // 2: ringd.v1.Key
+	(*WatchGap)(nil),                  // 2: ringd.v1.WatchGap
+	(*Key)(nil),                       // 3: ringd.v1.Key
 }
 var file_ringd_v1_cuts_proto_depIdxs = []int32{
-	2, // 0: ringd.v1.WatchTransactionsResponse.keys:type_name -> ringd.v1.Key
-	0, // 1: ringd.v1.Cuts.WatchTransactions:input_type -> ringd.v1.WatchTransactionsRequest
-	1, // 2: ringd.v1.Cuts.WatchTransactions:output_type -> ringd.v1.WatchTransactionsResponse
-	2, // [2:3] is the sub-list for method output_type
-	1, // [1:2] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	3, // 0: ringd.v1.WatchTransactionsResponse.keys:type_name -> ringd.v1.Key
+	2, // 1: ringd.v1.WatchTransactionsResponse.gaps:type_name -> ringd.v1.WatchGap
+	0, // 2: ringd.v1.Cuts.WatchTransactions:input_type -> ringd.v1.WatchTransactionsRequest
+	1, // 3: ringd.v1.Cuts.WatchTransactions:output_type -> ringd.v1.WatchTransactionsResponse
+	3, // [3:4] is the sub-list for method output_type
+	2, // [2:3] is the sub-list for method input_type
+	2, // [2:2] is the sub-list for extension type_name
+	2, // [2:2] is the sub-list for extension extendee
+	0, // [0:2] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_cuts_proto_init() }
@@ -204,7 +307,7 @@ func file_ringd_v1_cuts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_cuts_proto_rawDesc), len(file_ringd_v1_cuts_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

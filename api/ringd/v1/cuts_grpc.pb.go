@@ -29,8 +29,8 @@ const (
 // Cuts lets a backup find a consistent cut: records that have each transaction wholly or not at all.
 type CutsClient interface {
 	// WatchTransactions names the keys that were part of a transaction over several keys since the call before. A backup
-	// calls it before its scan. Afterwards it reads the named keys again (ScanRequest.keys), until a call names none.
-	// Any member takes any call. The call fails if the cluster can't know all such keys. A cursor works only once.
+	// calls it before and during its scan. Afterwards it reads the named keys again (ScanRequest.keys), until a call names
+	// none. Any member takes any call. A call may be repeated with the same cursor, until a later cursor is used.
 	WatchTransactions(ctx context.Context, in *WatchTransactionsRequest, opts ...grpc.CallOption) (*WatchTransactionsResponse, error)
 }
 
@@ -59,8 +59,8 @@ func (c *cutsClient) WatchTransactions(ctx context.Context, in *WatchTransaction
 // Cuts lets a backup find a consistent cut: records that have each transaction wholly or not at all.
 type CutsServer interface {
 	// WatchTransactions names the keys that were part of a transaction over several keys since the call before. A backup
-	// calls it before its scan. Afterwards it reads the named keys again (ScanRequest.keys), until a call names none.
-	// Any member takes any call. The call fails if the cluster can't know all such keys. A cursor works only once.
+	// calls it before and during its scan. Afterwards it reads the named keys again (ScanRequest.keys), until a call names
+	// none. Any member takes any call. A call may be repeated with the same cursor, until a later cursor is used.
 	WatchTransactions(context.Context, *WatchTransactionsRequest) (*WatchTransactionsResponse, error)
 	mustEmbedUnimplementedCutsServer()
 }

@@ -15,9 +15,35 @@ import (
 // callback after each page, and stops if it returns an error.
 func Run(
 	ctx context.Context,
+	c cut.Config,
+	base backupfile.Chain,
+	w *backupfile.Writer,
+	done func(records.Page) error,
+) error {
+	h := w.Header()
+	sections := records.Sections(h.BucketTypes, h.Partitions)
+	consistency, err := cut.Run(ctx, c, cut.Backup{
+		Header:  h,
+		Resumed: sections[:w.Totals().Sections],
+		Read:    func(ctx context.Context) error { return writeChanges(ctx, c.Cluster, base, w, sections, done) },
+		ReadAgain: func(ctx context.Context, some []records.Section, toOverlay cut.AddFunc) error {
+			return readAgain(ctx, c, h.BucketTypes, some, toOverlay)
+		},
+		AddOverlay: w.AddToOverlay,
+	})
+	if err != nil {
+		return err
+	}
+	w.SetCut(consistency)
+	return w.End(time.Now())
+}
+
+func writeChanges(
+	ctx context.Context,
 	c records.BulkClient,
 	base backupfile.Chain,
 	w *backupfile.Writer,
+	sections []records.Section,
 	done func(records.Page) error,
 ) error {
 	diff, err := backupfile.NewDiff(base, func(r *ringdv1.Record, isChanged bool) error {
@@ -30,18 +56,15 @@ func Run(
 	if err != nil {
 		return err
 	}
-	sections := records.Sections(w.Header().BucketTypes, w.Header().Partitions)
 	complete := w.Totals().Sections
 	if complete > 0 {
 		if err := diff.SkipWhile(isBefore(sections, complete)); err != nil {
 			return err
 		}
 	}
-	watch := cut.Begin(ctx, c, w.Header())
-	defer watch.End(ctx)
 	for page, err := range Scan(ctx, c, w.Header().BucketTypes, sections[complete:]) {
 		if err == nil {
-			err = addAll(diff, page.Records)
+			err = addAll(diff.Add, page.Records)
 		}
 		if err == nil && page.Last {
 			err = endSection(diff, w, sections)
@@ -53,10 +76,30 @@ func Run(
 			return err
 		}
 	}
-	if err := finishCut(ctx, watch, w, sections[:complete]); err != nil {
-		return err
+	return nil
+}
+
+// readAgain implements cut.Backup.ReadAgain. A stream can't go back, so the records go into the overlay.
+func readAgain(
+	ctx context.Context, c cut.Config, types []*ringdv1.BucketType, sections []records.Section, toOverlay cut.AddFunc,
+) error {
+	for _, s := range sections {
+		if err := toOverlay(backupfile.SectionStart(s)); err != nil {
+			return err
+		}
 	}
-	return w.End(time.Now())
+	for page, err := range Scan(ctx, c.Cluster, types, sections) {
+		if err == nil {
+			err = addAll(toOverlay, page.Records)
+		}
+		if err != nil {
+			return err
+		}
+		if c.Progress != nil {
+			c.Progress()
+		}
+	}
+	return nil
 }
 
 // isBefore returns a function that reports whether a record of the earlier backups sorts before
@@ -68,9 +111,9 @@ func isBefore(sections []records.Section, n int) func(*ringdv1.Record) bool {
 	}
 }
 
-func addAll(diff *backupfile.Diff, present []*ringdv1.Record) error {
+func addAll(add cut.AddFunc, present []*ringdv1.Record) error {
 	for _, r := range present {
-		if err := diff.Add(r); err != nil {
+		if err := add(r); err != nil {
 			return err
 		}
 	}

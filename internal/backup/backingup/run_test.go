@@ -17,6 +17,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/cut"
 	"github.com/ringd/ringd/internal/bulk/records"
 	"github.com/ringd/ringd/internal/testing/fakecluster"
 	"github.com/ringd/ringd/internal/testing/leaktest"
@@ -152,7 +153,7 @@ func TestChainsOfChanges(t *testing.T) {
 			check(t, err)
 			for at := rng.IntN(len(sections) + 1); at < len(sections); at += rng.IntN(len(sections)) {
 				m.set(func() { m.failing = &sections[at] })
-				if err := Run(t.Context(), cluster, base, w, func(records.Page) error { return nil }); !errors.Is(err, client.ErrUnavailable) {
+				if err := Run(t.Context(), cut.Config{Cluster: cluster}, base, w, func(records.Page) error { return nil }); !errors.Is(err, client.ErrUnavailable) {
 					t.Fatalf("seed %d, backup %d: section %d fails, and the backup ends with %v", seed, number, at, err)
 				}
 				dir.Close()
@@ -163,7 +164,7 @@ func TestChainsOfChanges(t *testing.T) {
 				resumedAt[w.Totals().Sections] = true
 			}
 			m.set(func() { m.failing = nil })
-			check(t, Run(t.Context(), cluster, base, w, func(records.Page) error { return nil }))
+			check(t, Run(t.Context(), cut.Config{Cluster: cluster}, base, w, func(records.Page) error { return nil }))
 			_, err = dir.Commit(h)
 			check(t, err)
 			dir.Close()
@@ -216,7 +217,7 @@ func TestAWriteThatFailsEndsTheBackup(t *testing.T) {
 		disk := &shortDisk{room: room}
 		w, err := backupfile.NewWriter(disk, h)
 		if err == nil {
-			err = Run(t.Context(), cluster, nil, w, func(records.Page) error { return nil })
+			err = Run(t.Context(), cut.Config{Cluster: cluster}, nil, w, func(records.Page) error { return nil })
 		}
 		if disk.room >= 0 && failures > 5 {
 			return
@@ -243,13 +244,13 @@ func TestABaseThatBreaksOffEndsTheBackup(t *testing.T) {
 	cluster := records.BulkClient{Client: fakecluster.DialScripted(t, m.serve), Workers: 2}
 	for _, present := range [][]*ringdv1.Record{all, all[2:], nil} {
 		m.set(func() { m.records = present })
-		for _, cut := range cuts {
-			sources := &backupfile.Sources{Stdin: bytes.NewReader(base.Bytes()[:cut]), Stream: true}
+		for _, truncated := range cuts {
+			sources := &backupfile.Sources{Stdin: bytes.NewReader(base.Bytes()[:truncated]), Stream: true}
 			check(t, sources.Open(t.Context(), "-"))
 			w, err := backupfile.NewWriter(io.Discard, h)
 			check(t, err)
-			if err := Run(t.Context(), cluster, sources.Backups, w, func(records.Page) error { return nil }); !errors.Is(err, backupfile.ErrTruncated) {
-				t.Errorf("with %d records, and a base of %d bytes: %v", len(present), cut, err)
+			if err := Run(t.Context(), cut.Config{Cluster: cluster}, sources.Backups, w, func(records.Page) error { return nil }); !errors.Is(err, backupfile.ErrTruncated) {
+				t.Errorf("with %d records, and a base of %d bytes: %v", len(present), truncated, err)
 			}
 		}
 	}

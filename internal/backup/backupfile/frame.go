@@ -24,8 +24,10 @@ const (
 	recordsFrame = 'R'
 	// partsFrame is like recordsFrame, but includes parts of Redis keys. It is a separate kind so that
 	// earlier releases reject it.
-	partsFrame      = 'P'
-	overlayFrame    = 'O' // like recordsFrame, for keys reread for transactional consistency
+	partsFrame   = 'P'
+	overlayFrame = 'O' // like recordsFrame, for keys reread for transactional consistency
+	// sectionsFrame is like overlayFrame, but includes a SectionStart, which earlier releases would ignore.
+	sectionsFrame   = 'S'
 	checkpointFrame = 'C'
 	endFrame        = 'E'
 )

@@ -73,6 +73,15 @@ func (h Header) DeletedTypes(next Header) []string {
 	})
 }
 
+// LacksStrictType reports whether the given header has a strict bucket type that h lacks. A backup with h can't
+// be resumed then, because it would have only a part of the transactions that have used this type.
+func (h Header) LacksStrictType(next Header) bool {
+	known := h.BucketTypes.byName()
+	return slices.ContainsFunc(next.BucketTypes, func(t *ringdv1.BucketType) bool {
+		return t.GetStrict() && !known[t.Name].GetStrict()
+	})
+}
+
 // CheckTypesKept returns an error unless every bucket type of h that the given header has too
 // places its keys in the same partitions, and converts stored objects to records in the same way.
 func (h Header) CheckTypesKept(next Header) error {

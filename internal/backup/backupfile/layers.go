@@ -167,6 +167,8 @@ type mergeInput struct {
 	readsOverlay bool
 	unread       []StoredSection
 	full         []uint32 // Layer.Full
+	// fullSections has the sections whose SectionStart the input has passed.
+	fullSections map[records.Section]bool
 	reader       *reader
 	// record is the current record, or nil before the first and after the last. in.previous is the key
 	// of the record before it.
@@ -184,10 +186,24 @@ func (in *mergeInput) advance() (err error) {
 	in.previous = in.record.GetKey()
 	in.gaps = nil
 	in.record, err = in.next()
+	for err == nil && in.readsOverlay && isSectionStart(in.record) {
+		in.addFullSection(records.SectionOf(in.record))
+		in.record, err = in.next()
+	}
 	if err != nil {
 		return &ReadError{in.backup, err}
 	}
 	return nil
+}
+
+func (in *mergeInput) addFullSection(s records.Section) {
+	if in.reader.isSalvaged {
+		return // a lost record must not count as a deletion
+	}
+	if in.fullSections == nil {
+		in.fullSections = make(map[records.Section]bool)
+	}
+	in.fullSections[s] = true
 }
 
 func (in *mergeInput) next() (_ *ringdv1.Record, err error) {
@@ -217,10 +233,13 @@ func (in *mergeInput) next() (_ *ringdv1.Record, err error) {
 	return nil, err
 }
 
-// replaces reports whether the input has a newer state of r's whole partition or Redis keyset. r
-// must be the merge's current record.
+// replaces reports whether the input has a newer state of r's whole partition, section or Redis
+// keyset. r must be the merge's current record.
 func (in *mergeInput) replaces(r *ringdv1.Record) bool {
 	if _, isFull := slices.BinarySearch(in.full, r.Partition); isFull && !slices.Contains(in.gaps, records.SectionOf(r)) {
+		return true
+	}
+	if in.fullSections[records.SectionOf(r)] {
 		return true
 	}
 	return isInKeyset(r) && in.isLayer() && (isSameKey(in.record.GetKey(), r.Key) || isSameKey(in.previous, r.Key))

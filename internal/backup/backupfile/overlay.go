@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 // TxnConsistency records whether a backup is transactionally consistent: it has either all or none of each
@@ -48,6 +49,14 @@ func (b *Backup) WhyNotWhole() string {
 // keys reread for transactional consistency).
 func (b *Backup) IsStreamed() bool { return b.isStreamed }
 
+// SectionStart returns the record with which an overlay begins a section that it has completely. The keys that
+// the overlay lacks there count as deleted.
+func SectionStart(s records.Section) *ringdv1.Record {
+	return &ringdv1.Record{Key: &ringdv1.Key{BucketType: s.BucketType}, Partition: s.Partition, Deleted: true}
+}
+
+func isSectionStart(r *ringdv1.Record) bool { return r.GetDeleted() && len(r.Key.GetBucket()) == 0 }
+
 // AddToOverlay is like Add, for a key that was reread for transactional consistency. r supersedes
 // the key's earlier records in this backup. Call it only after the last section.
 func (w *Writer) AddToOverlay(r *ringdv1.Record) error {
@@ -58,14 +67,14 @@ func (w *Writer) AddToOverlay(r *ringdv1.Record) error {
 		w.isInOverlay = true
 		w.last = nil
 	}
+	w.hasSectionStart = w.hasSectionStart || isSectionStart(r)
 	return w.append(r)
 }
 
-// SetCut records whether the backup is transactionally consistent, for End to write. Unless
-// c.IsWhole is set, readers ignore the records from AddToOverlay.
+// SetCut records whether the backup is transactionally consistent, for End to write.
 func (w *Writer) SetCut(c TxnConsistency) {
 	w.cut = c
-	w.cut.HasOverlay = c.IsWhole && w.isInOverlay
+	w.cut.HasOverlay = w.isInOverlay
 }
 
 // Cut returns the result recorded by SetCut: whether the backup is transactionally consistent.

@@ -2,6 +2,7 @@ package backupfile
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -32,6 +33,8 @@ type reader struct {
 	// writer can resume at resumeAt.
 	trailer  trailer
 	resumeAt framePosition
+	// overlayAt is the position of the first overlay frame, once that was read.
+	overlayAt framePosition
 
 	// isSalvaged is true if the stream is damaged, and only r.spans are read. r.hasSkipped then says
 	// whether the last call of r.advance has skipped a gap.
@@ -72,8 +75,16 @@ func (r *reader) nextFrame() (packed []byte, err error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case kind == recordsFrame || kind == partsFrame || kind == overlayFrame:
-		if r.readsOverlay != (kind == overlayFrame) {
+	case kind == recordsFrame || kind == partsFrame:
+		if r.readsOverlay {
+			return nil, nil
+		}
+		return payload, nil
+	case kind == overlayFrame || kind == sectionsFrame:
+		if r.overlayAt == (framePosition{}) {
+			r.overlayAt = before
+		}
+		if !r.readsOverlay {
 			return nil, nil
 		}
 		return payload, nil
@@ -89,7 +100,7 @@ func (r *reader) nextFrame() (packed []byte, err error) {
 	r.resumeAt = r.at
 	r.ended = kind == endFrame
 	if r.ended {
-		r.resumeAt = before
+		r.resumeAt = cmp.Or(r.overlayAt, before) // a resumed backup writes an overlay of its own
 	}
 	return nil, nil
 }

@@ -49,7 +49,9 @@ type Writer struct {
 	// isInOverlay is true once AddToOverlay has begun the backup's last part, which holds the keys that
 	// were reread for transactional consistency.
 	isInOverlay bool
-	cut         TxnConsistency
+	// hasSectionStart is true once the overlay has a SectionStart, and so needs frames of the kind sectionsFrame.
+	hasSectionStart bool
+	cut             TxnConsistency
 
 	// checkpoint is the offset just after the last checkpoint frame. w.checkpointed is when that frame
 	// was written.
@@ -169,9 +171,12 @@ func (w *Writer) flush() error {
 		return err
 	}
 	kind := byte(recordsFrame)
-	if w.isInOverlay {
+	switch {
+	case w.hasSectionStart:
+		kind = sectionsFrame
+	case w.isInOverlay:
 		kind = overlayFrame
-	} else if w.hasParts {
+	case w.hasParts:
 		kind = partsFrame
 	}
 	w.block, w.hasParts = w.block[:0], false

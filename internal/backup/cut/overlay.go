@@ -3,171 +3,121 @@ package cut
 import (
 	"bytes"
 	"context"
-	"errors"
-	"fmt"
+	"encoding/binary"
 	"maps"
 	"slices"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/bulk/extsort"
 	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/sortkey"
 )
 
 const (
-	// keysPerRead is the maximum number of keys in one scan request, and the constant readers is
-	// the number of concurrent scans.
-	keysPerRead = 16
-	readers     = 4
-	// overlayBytesMax bounds the memory for the records that were reread because transactions used
-	// them. For a large Redis key, only the first page is held.
-	overlayBytesMax = 64 << 20
-	// recordBytes is the approximate memory overhead of a record, in addition to its encoded size.
-	recordBytes = 512
+	// chunkBytes is the size of the chunks in which records are sorted. A merge has one entry of each run in
+	// memory, so entries must be small.
+	chunkBytes = 32 << 10
+	// passBytes is the size of the number of a pass, which ends the key of each entry.
+	passBytes = 8
 )
 
-var errTooLarge = fmt.Errorf("the keys that transactions used during the backup exceed the memory limit of %d MiB",
-	overlayBytesMax>>20)
-
-type keyName struct{ bucketType, bucket, key string }
-
-func nameOf(k *ringdv1.Key) keyName {
-	return keyName{k.GetBucketType(), string(k.GetBucket()), string(k.GetKey())}
-}
-
-// A keySnapshot is the state of one key at one read. It has at least one record, and a cursor if
-// more records follow.
-type keySnapshot struct {
-	records []*ringdv1.Record
-	cursor  *ringdv1.ScanCursor
-}
-
-func (r keySnapshot) bytes() int {
-	n := len(r.cursor.GetAfter())
-	for _, record := range r.records {
-		n += recordBytes + proto.Size(record)
-	}
-	return n
-}
-
-// overlay holds the latest snapshot of each key that was reread because a transaction used it.
+// overlay holds the records that were read again, and may be larger than memory. They are read in passes,
+// each of which reads a key at most once. The latest pass counts.
 type overlay struct {
+	Config
+	// pass is the number of the current pass. It changes only while nothing is being read.
+	pass uint64
+	// firstValid has for a section the first pass that counts, unless all do.
+	firstValid map[records.Section]uint64
+
 	mu struct {
 		sync.Mutex
-		snapshots map[keyName]keySnapshot
-		bytes     int
+		// sorter orders the chunks of records by key, and the latest pass of a key first.
+		sorter extsort.Sorter
+		// unfinished has the large Redis keys whose latest snapshot has unread pages.
+		unfinished map[keyName]largeKey
 	}
 }
 
-func (o *overlay) put(name keyName, r keySnapshot) error {
+func newOverlay(config Config) *overlay {
+	o := &overlay{Config: config, firstValid: make(map[records.Section]uint64)}
+	o.mu.sorter.Space = config.Scratch
+	o.mu.unfinished = make(map[keyName]largeKey)
+	return o
+}
+
+func (o *overlay) close() { o.mu.sorter.Reset() }
+
+// discard drops the records of the given sections, which are sorted. It returns the function that adds their
+// new ones.
+func (o *overlay) discard(sections []records.Section) AddFunc {
+	o.pass++
+	for _, s := range sections {
+		o.firstValid[s] = o.pass
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.mu.snapshots == nil {
-		o.mu.snapshots = make(map[keyName]keySnapshot)
-	}
-	o.mu.bytes += r.bytes() - o.mu.snapshots[name].bytes()
-	o.mu.snapshots[name] = r
-	if o.mu.bytes > overlayBytesMax {
-		return errTooLarge
+	maps.DeleteFunc(o.mu.unfinished, func(_ keyName, k largeKey) bool { return k.pass < o.firstValid[k.section] })
+	return func(r *ringdv1.Record) error { return o.add(o.pass, r) }
+}
+
+// add stores records that the given pass has read. Those of one key must come in order.
+func (o *overlay) add(pass uint64, all ...*ringdv1.Record) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, r := range all {
+		encoded, err := proto.Marshal(r)
+		if err != nil {
+			return err
+		}
+		key := sortkey.Append(nil, []byte(r.Key.BucketType))
+		key = binary.BigEndian.AppendUint32(key, r.Partition)
+		key = appendName(key, r.Key)
+		key = binary.BigEndian.AppendUint64(key, ^pass)
+		// A record ends with a chunk that is not full, and so may be empty.
+		chunks := slices.Collect(slices.Chunk(encoded, chunkBytes))
+		if len(encoded)%chunkBytes == 0 {
+			chunks = append(chunks, nil)
+		}
+		for _, chunk := range chunks {
+			if err := o.mu.sorter.Add(key, chunk); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
 
-func (o *overlay) sorted() []keySnapshot {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return slices.SortedFunc(maps.Values(o.mu.snapshots), func(a, b keySnapshot) int {
-		return records.Compare(a.records[0], b.records[0])
-	})
-}
-
-func (c *Cut) readAgain(ctx context.Context, keys []*ringdv1.Key) error {
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(readers)
-	for some := range slices.Chunk(keys, keysPerRead) {
-		group.Go(func() (err error) {
-			for len(some) > 0 && err == nil {
-				some, err = c.readFirst(ctx, some)
-			}
-			return err
-		})
-	}
-	return group.Wait()
-}
-
-// readFirst reads a non-empty prefix of keys into c.overlay, and returns the remaining keys.
-func (c *Cut) readFirst(ctx context.Context, keys []*ringdv1.Key) (left []*ringdv1.Key, _ error) {
-	bucketType := keys[0].BucketType
-	ofType := prefixOf(keys, func(k *ringdv1.Key) bool { return k.BucketType == bucketType })
-	page, err := c.scan(ctx, &ringdv1.ScanRequest{BucketType: bucketType, Keys: ofType})
-	if err != nil {
-		return nil, err
-	}
-	rest := page.Records
-	for i, k := range ofType {
-		name := nameOf(k)
-		r := keySnapshot{
-			records: slices.Clone(prefixOf(rest, func(r *ringdv1.Record) bool { return nameOf(r.Key) == name })),
-		}
-		if len(r.records) == 0 {
-			break
-		}
-		rest = rest[len(r.records):]
-		if len(rest) == 0 {
-			r.cursor = page.Cursor
-		}
-		if err := c.overlay.put(name, r); err != nil || len(rest) == 0 {
-			return keys[i+1:], err
-		}
-	}
-	return nil, errors.New("rereading the keys of transactions: a member returned keys that were not requested")
-}
-
-// prefixOf returns the elements before the first one that does not match.
-func prefixOf[E any](all []E, matches func(E) bool) []E {
-	n := 0
-	for n < len(all) && matches(all[n]) {
-		n++
-	}
-	return all[:n]
-}
-
-func (c *Cut) scan(ctx context.Context, r *ringdv1.ScanRequest) (page *ringdv1.ScanResponse, _ error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	r.RedisParts = true
-	err := c.cluster.Retry(ctx, func(ctx context.Context) (err error) {
-		page, err = c.cluster.Client.Scan(ctx, r)
+// drain reads the remaining pages of large keys, and then passes the records that count to add.
+func (o *overlay) drain(ctx context.Context, add AddFunc) error {
+	if err := o.finishLargeKeys(ctx, func(largeKey) bool { return true }); err != nil {
 		return err
-	})
-	return page, err
-}
-
-// addKey passes each record of the key in r to the callback. It reads the remaining pages of a
-// large Redis key only now, when transactions are no longer paused. As in Finish, the first result
-// reports a failed read, and the second an error from the callback or from ctx.
-func (c *Cut) addKey(ctx context.Context, r keySnapshot, add func(*ringdv1.Record) error) (failure, _ error) {
-	first := r.records[0]
-	for {
-		for _, record := range r.records {
-			if err := add(record); err != nil {
-				return nil, err
-			}
-		}
-		if r.cursor == nil || bytes.Equal(r.cursor.After, first.Key.Key) {
-			return nil, nil
-		}
-		page, failure := c.scan(ctx, &ringdv1.ScanRequest{
-			BucketType: first.Key.BucketType,
-			Partition:  first.Partition,
-			Cursor:     r.cursor,
-		})
-		if failure != nil {
-			return failure, ctx.Err()
-		}
-		r = keySnapshot{page.Records, page.Cursor}
 	}
+	var latest, encoded []byte
+	return o.mu.sorter.Drain(func(key, chunk []byte) error {
+		name := key[:len(key)-passBytes]
+		if len(latest) != len(key) || !bytes.HasPrefix(latest, name) {
+			latest = append(latest[:0], key...)
+		}
+		if !bytes.Equal(key, latest) {
+			return nil
+		}
+		encoded = append(encoded, chunk...)
+		if len(chunk) == chunkBytes {
+			return nil
+		}
+		r := new(ringdv1.Record)
+		err := proto.Unmarshal(encoded, r)
+		encoded = encoded[:0]
+		if pass := ^binary.BigEndian.Uint64(key[len(name):]); err != nil || pass < o.firstValid[records.SectionOf(r)] {
+			return err
+		}
+		if err := add(r); err != nil {
+			return err
+		}
+		return ctx.Err()
+	})
 }

@@ -2,83 +2,93 @@ package vault
 
 import (
 	"context"
-	"errors"
-	"fmt"
+	"maps"
 	"slices"
 
-	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/backup/cut"
+	"github.com/ringd/ringd/internal/bulk/records"
 )
 
-var errResumed = errors.New("the backup was resumed after an interruption, during which transactions were not tracked")
+func (r *backupAttempt) cutConfig(ctx context.Context) cut.Config {
+	return cut.Config{
+		Cluster: r.Cluster,
+		Scratch: r.Scratch,
+		Note:    r.Note,
+		// Rereads take nothing from the I/O budget, because they have to outrun the transactions.
+		Progress: func() { _ = r.Pace.after(ctx, 0) },
+	}
+}
 
-// writeWhole backs up the remaining partitions, and tries to make the backup transactionally
-// consistent. If watching transactions fails during that pass, it tries again during an extra
-// incremental pass, which is much shorter.
+// writeWhole backs up the remaining partitions, and then the overlay that keeps transactions whole.
 func (p *PiecesBackup) writeWhole(ctx context.Context) (err error) {
-	first := cut.Begin(ctx, p.run.Cluster, p.index.Header)
-	defer first.End(ctx)
-	if err := p.newDispatcher(p.base, p.index.Rounds[0]).complete(ctx); err != nil {
+	first := p.newDispatcher(p.base, p.index.Rounds[0])
+	overlay := &sectionWriter{pack: p.newPackWriter(ctx)}
+	isRead := false
+	p.run.draft.Cut, err = cut.Run(ctx, p.run.cutConfig(ctx), cut.Backup{
+		Header:  p.index.Header,
+		Resumed: p.sectionsRead(),
+		Read: func(ctx context.Context) error {
+			err := first.complete(ctx)
+			isRead = err == nil
+			return err
+		},
+		ReadAgain:  p.readAgain,
+		AddOverlay: overlay.add,
+	})
+	if err != nil {
+		if isRead {
+			_ = p.checkpoint(ctx) // best effort: a checkpoint only saves the next attempt some work
+		}
 		return err
 	}
-	failure := errResumed
-	if !p.isResumed || !first.IsNeeded() {
-		failure, err = p.finishCut(ctx, first)
+	if err := overlay.endSection(); err != nil {
+		return err
 	}
-	if err == nil && failure != nil && !errors.Is(failure, cut.ErrBusy) {
-		first.End(ctx)
-		failure, err = p.cutAgain(ctx, failure)
+	if err := overlay.pack.flush(); err != nil {
+		return err
 	}
-	p.run.draft.Cut = backupfile.CutAfter(failure)
-	return err
-}
-
-func (p *PiecesBackup) cutAgain(ctx context.Context, why error) (failure, _ error) {
-	c := cut.Begin(ctx, p.run.Cluster, p.index.Header)
-	defer c.End(ctx)
-	if refusal := c.Refusal(); refusal != nil {
-		return refusal, ctx.Err()
-	}
-	p.run.Note(fmt.Sprintf("adding the latest changes to keep transactions whole, because %v", why))
-	pieces := make(piecesByPartition)
-	if failure := p.newDispatcher(p.index, pieces).complete(ctx); failure != nil {
-		return failure, ctx.Err()
-	}
-	p.index.Rounds = append(p.index.Rounds, pieces)
-	return p.finishCut(ctx, c)
-}
-
-// checkNoUnwatchedType fails if watching transactions had to be restarted, and the cluster now has
-// a strict bucket type that the backup lacks. A transaction may have used that type unnoticed
-// before the restart.
-func (p *PiecesBackup) checkNoUnwatchedType(present backupfile.Header) error {
-	if len(p.index.Rounds) == 1 {
-		return nil
-	}
-	known := p.index.Header.BucketTypes.Names()
-	for _, t := range present.BucketTypes {
-		if t.Strict && !slices.Contains(known, t.Name) {
-			return fmt.Errorf("a transaction may have used the bucket type %s, which was created after the backup began", t.Name)
-		}
-	}
+	p.index.Overlay = overlay.sections
+	p.run.draft.Parts = append(p.run.draft.Parts, overlay.pack.parts...)
 	return nil
 }
 
-// finishCut rereads and stores the keys that transactions have used while c was watching. These
-// records, the overlay, make the backup transactionally consistent. See cut.Cut.Finish for the two
-// results.
-func (p *PiecesBackup) finishCut(ctx context.Context, c *cut.Cut) (failure, err error) {
-	w := &sectionWriter{pack: p.newPackWriter(ctx)}
-	if failure, err = c.Finish(ctx, w.add); failure != nil || err != nil {
-		return failure, err
+// sectionsRead returns the sections of the partitions that the backup has so far.
+func (p *PiecesBackup) sectionsRead() []records.Section {
+	return slices.DeleteFunc(records.Sections(p.index.Header.BucketTypes, p.index.Header.Partitions),
+		func(s records.Section) bool {
+			_, isRead := p.index.Rounds[0][s.Partition]
+			return !isRead
+		})
+}
+
+// readAgain implements cut.Backup.ReadAgain. The owners write what has changed in the sections' partitions since
+// the first round. These pieces replace any others of the second round.
+func (p *PiecesBackup) readAgain(ctx context.Context, sections []records.Section, _ cut.AddFunc) error {
+	if _, err := p.refreshTypes(ctx); err != nil {
+		return err
 	}
-	if err := w.endSection(); err != nil {
-		return nil, err
+	if len(p.index.Rounds) == 1 {
+		p.index.Rounds = append(p.index.Rounds, unchangedSince(p.index.Rounds[0]))
 	}
-	if err := w.pack.flush(); err != nil {
-		return nil, err
+	second := p.index.Rounds[1]
+	kept := p.index.Header.BucketTypes.Names()
+	for _, s := range sections {
+		if slices.Contains(kept, s.BucketType) {
+			delete(second, s.Partition)
+		}
 	}
-	p.index.Overlay = w.sections
-	p.run.draft.Parts = append(p.run.draft.Parts, w.pack.parts...)
-	return nil, nil
+	d := p.newDispatcher(nil, second)
+	d.before = p.index.Rounds[0]
+	d.isSecondRound = true
+	return d.complete(ctx)
+}
+
+// unchangedSince returns a round of empty pieces, from which the next backup continues as from the given round.
+func unchangedSince(before piecesByPartition) piecesByPartition {
+	round := maps.Clone(before)
+	for partition, piece := range round {
+		piece.IsFull = false
+		round[partition] = partitionPiece{PieceInfo: piece.PieceInfo, Owner: piece.Owner, Records: piece.Records}
+	}
+	return round
 }

@@ -3,20 +3,21 @@ package vault
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/cut"
 	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
 // newStrictOwners returns owners of a strict type. Their first rounds of watches are "lost" or report a "key", and later ones are
-// empty. Partition 0 changes during a lost watch. The key is in partition 1.
+// empty. Partition 0 changes during a lost watch. The key is in partition 1. The rounds begin when all partitions are read.
 func newStrictOwners(t *testing.T, rounds ...string) *owners {
 	o := newOwners(t)
 	header := o.job.Header
@@ -31,19 +32,22 @@ func newStrictOwners(t *testing.T, rounds ...string) *owners {
 	}
 	close(script)
 	reread := recordOf(1, "overlay")
-	o.job.Cluster.Client = fakecluster.DialScripted(t, func(_ context.Context, request any) (any, error) {
+	o.job.Cluster.Client = fakecluster.DialScripted(t, func(ctx context.Context, request any) (any, error) {
 		switch r := request.(type) {
 		case *ringdv1.ScanRequest:
 			return &ringdv1.ScanResponse{Records: []*ringdv1.Record{reread}}, nil
+		case *ringdv1.ListBucketTypesRequest:
+			h, err := o.job.Header(ctx)
+			return &ringdv1.ListBucketTypesResponse{BucketTypes: h.BucketTypes}, err
 		case *ringdv1.WatchTransactionsRequest:
 			out := &ringdv1.WatchTransactionsResponse{Cursor: []byte("cursor")}
-			if len(r.Cursor) == 0 || r.End {
+			if len(r.Cursor) == 0 || r.End || r.AddsOwners {
 				return out, nil
 			}
 			switch <-script {
 			case "lost":
 				o.write(0)
-				return nil, status.Error(codes.FailedPrecondition, "the watch is lost")
+				return nil, fakecluster.Failure(codes.FailedPrecondition, "the watch is lost")
 			case "key":
 				out.Keys = []*ringdv1.Key{reread.Key}
 			}
@@ -65,11 +69,24 @@ func TestAnOverlayCountsOnlyInItsBackup(t *testing.T) {
 	o.expect("1 2")
 }
 
-func TestABackupThatLosesBothWatchesIsMarked(t *testing.T) {
-	m := newStrictOwners(t, "lost", "key", "lost").backUp("full")
-	if !strings.Contains(m.Cut.WhyNotWhole(), "the watch is lost") {
+func TestALostWatchOutdatesTheOverlay(t *testing.T) {
+	o := newStrictOwners(t, "lost", "key", "lost")
+	if m := o.backUp("full"); !m.Cut.IsWhole {
 		t.Errorf("got %+v", m.Cut)
 	}
+	o.expect("1")
+}
+
+func TestABackupThatKeepsLosingItsWatchFailsAndIsResumed(t *testing.T) {
+	o := newStrictOwners(t, slices.Repeat([]string{"lost"}, 9)...)
+	o.job.ResumeWithin = time.Hour
+	if _, err := o.try(); !errors.Is(err, cut.ErrNotWhole) || !strings.Contains(err.Error(), "the watch is lost") {
+		t.Fatalf("got %v", err)
+	}
+	if m := o.backUp("full"); !m.Cut.IsWhole || !strings.Contains(o.notes, "after 4 partitions") {
+		t.Errorf("got %+v after %q", m.Cut, o.notes)
+	}
+	o.expect("2")
 }
 
 func TestAResumedRunAddsWhatNobodyHasWatched(t *testing.T) {
@@ -101,8 +118,8 @@ func TestASecondWatchDoesNotCoverANewBucketType(t *testing.T) {
 			created = append(created, &ringdv1.BucketType{Name: "savings", Strict: true})
 			return nil
 		})
-		if m := o.backUp("full"); m.Cut.IsWhole != isWhole {
-			t.Errorf("%s: got %+v", firstWatch, m.Cut)
+		if _, err := o.try(); (err == nil) != isWhole || errors.Is(err, cut.ErrNotWhole) == isWhole {
+			t.Errorf("%s: got %v", firstWatch, err)
 		}
 	}
 }

@@ -73,7 +73,6 @@ func (p *PiecesBackup) newDispatcher(base *backupIndex, pieces piecesByPartition
 	}
 	if base != nil {
 		d.before = base.lastRound()
-		d.isSecondRound = base == p.index
 		known := base.Header.BucketTypes.Names()
 		d.newTypes = slices.DeleteFunc(slices.Clone(d.types), func(name string) bool {
 			return slices.Contains(known, name)

@@ -81,6 +81,9 @@ func (p *PiecesBackup) resume(ctx context.Context, old *Manifest) (isResumed boo
 	if err != nil || x.Header.CheckTypesKept(r.header) != nil || !slices.Equal(x.Header.Skipped, r.header.Skipped) {
 		return false, err
 	}
+	if x.Header.LacksStrictType(r.header) {
+		return false, nil
+	}
 	if old.Base == "" {
 		p.chain = nil
 		p.base = nil
@@ -113,9 +116,6 @@ func (p *PiecesBackup) write(ctx context.Context) error {
 	}
 	if err := p.index.Header.CheckTypesKept(present); err != nil {
 		return fmt.Errorf("during the backup, %w", err)
-	}
-	if failure := p.checkNoUnwatchedType(present); failure != nil {
-		r.draft.Cut = backupfile.CutAfter(failure)
 	}
 	r.draft.Totals = p.index.totals()
 	return p.putIndex(ctx)

@@ -14,12 +14,15 @@ import (
 
 	"github.com/ringd/ringd/internal/backup/backingup"
 	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/bulk/extsort"
 	"github.com/ringd/ringd/internal/bulk/records"
 )
 
 // Job says what to back up, and how.
 type Job struct {
 	Cluster records.BulkClient
+	// Scratch takes the keys and values that transactions use during the backup, if they don't fit into memory.
+	Scratch extsort.Space
 	// Header returns the header of a full backup that begins now. See backingup.NewHeader.
 	Header func(context.Context) (backupfile.Header, error)
 	// Now returns the local time.

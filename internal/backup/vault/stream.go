@@ -78,7 +78,7 @@ func (s *streamFormatWriter) write(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	err = backingup.Run(ctx, s.Cluster, s.base, s.out, func(p records.Page) error {
+	err = backingup.Run(ctx, s.cutConfig(ctx), s.base, s.out, func(p records.Page) error {
 		if err := s.afterPage(ctx, p, s.out.Totals().Sections); err != nil || !p.Last {
 			return err
 		}

@@ -79,6 +79,7 @@ func (r *backupRun) backUp(ctx context.Context, c *client.Client) error {
 	source := records.BulkClient{Client: c, RetryPolicy: retry.Policy{RetryFor: retry.DefaultRetryFor}, Workers: 1}
 	m, err := v.Make(ctx, vault.Job{
 		Cluster:      source,
+		Scratch:      r.config.Scratch,
 		Now:          clock.Wall,
 		Pace:         r.config.newPace(r.watchdog),
 		Members:      r.findMembers,

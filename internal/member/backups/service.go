@@ -16,6 +16,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/backup/vault"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/bulk/extsort"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -35,6 +36,8 @@ type Config struct {
 	Vnodes func() Vnodes
 	// StoreBytes returns the size of the member's store on disk.
 	StoreBytes func() int64
+	// Scratch is where a run keeps what transactions change meanwhile, if that does not fit into memory.
+	Scratch extsort.Space
 	// Core turns stored objects into records.
 	Core *request.Core
 	// Call calls Service.HandleCall at a member, which may be this one.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -57,9 +56,10 @@ func (s *Service) watch(
 		return nil, err
 	}
 	clusterState := s.config.Node.State()
+	isFirst := len(r.Cursor) == 0
 	var c transactionWatchCursor
-	if len(r.Cursor) == 0 {
-		c = newCursor(clusterState, r.SkippedBucketTypes, s.config.Node.Alive())
+	if isFirst {
+		c = newCursor(clusterState, r.SkippedBucketTypes)
 	} else if json.Unmarshal(r.Cursor, &c) != nil {
 		return nil, replica.Invalid("cursor", "is corrupt")
 	}
@@ -68,22 +68,35 @@ func (s *Service) watch(
 		s.end(c)
 		return out, nil
 	}
-	if err := cmp.Or(clusterState.CheckOwners(), c.checkState(clusterState, r.SkippedBucketTypes)); err != nil {
+	if err := cmp.Or(clusterState.CheckOwners(), c.checkState(clusterState)); err != nil {
 		return nil, err
 	}
 	if r.Hold {
 		s.broadcast(transactionWatchQuery{Holds: true})
 	}
-	keys, failures := s.askWatchers(ctx, &c)
-	if err := c.checkMajorities(clusterState, r.SkippedBucketTypes, failures); err != nil {
-		s.end(c)
-		return nil, err
+	c.dropMoved(clusterState.Ring)
+	// New watchers begin before the others report. Otherwise a transaction could pass in between, and be
+	// known only to a watcher that never reports again.
+	var joined watchAnswers
+	if isFirst || r.AddsOwners {
+		joined = s.askAll(ctx, c.ID, clusterState.Ring, c.newWatchers(clusterState.Ring, s.config.Node.Alive()))
 	}
-	for _, k := range keys {
+	reported := s.askAll(ctx, c.ID, clusterState.Ring, c.rounds())
+	if !isFirst {
+		out.Gaps = c.gaps(clusterState, r.SkippedBucketTypes, reported)
+	}
+	if !r.ReportsGaps {
+		if err := checkNoGaps(clusterState, r.SkippedBucketTypes, out.Gaps); err != nil {
+			s.end(c)
+			return nil, err
+		}
+	}
+	for _, k := range reported.keys {
 		if !slices.Contains(r.SkippedBucketTypes, k.Type) {
 			out.Keys = append(out.Keys, &ringdv1.Key{BucketType: k.Type, Bucket: []byte(k.Bucket), Key: []byte(k.Key)})
 		}
 	}
+	c.advance(clusterState, r.SkippedBucketTypes, reported.partitions, joined.partitions)
 	out.Cursor, err = json.Marshal(c)
 	return out, err
 }
@@ -102,37 +115,43 @@ func (s *Service) broadcast(q transactionWatchQuery) {
 	}
 }
 
-// askWatchers asks each vnode in c.Watchers which keys transactions have used, and advances c to
-// the next round. It returns the reported keys, sorted, and the error of each member that failed.
-func (s *Service) askWatchers(
-	ctx context.Context, c *transactionWatchCursor,
-) (keys []replica.Key, failures map[ring.MemberID]error) {
-	ids := slices.Collect(maps.Keys(c.Watchers))
-	replies := make([]transactionWatchReply, len(ids))
+// watchAnswers is what the vnodes have answered to one poll.
+type watchAnswers struct {
+	// partitions lists the vnodes that have answered, and keys what they have reported, sorted.
+	partitions partitionsByMember
+	keys       []replica.Key
+	// failures says for a member why some of its vnodes have not answered.
+	failures map[ring.MemberID]string
+}
+
+// askAll sends each of the given vnodes its round of a watch, and waits for all answers.
+func (s *Service) askAll(
+	ctx context.Context, id uint64, r *ring.Ring, vnodes map[memberRound][]ring.PartitionID,
+) watchAnswers {
+	asked := slices.Collect(maps.Keys(vnodes))
+	replies := make([]transactionWatchReply, len(asked))
 	var asking sync.WaitGroup
-	for i, id := range ids {
+	for i, to := range asked {
 		q := transactionWatchQuery{
-			Watch:      replica.WatchTransactions{ID: c.ID, Round: c.Round},
-			Epoch:      c.Epoch,
-			Partitions: c.Watchers[id],
+			Watch:      replica.WatchTransactions{ID: id, Round: to.round},
+			Epoch:      r.Epoch(),
+			Partitions: vnodes[to],
 		}
-		asking.Go(func() { replies[i] = s.ask(ctx, id, q) })
+		asking.Go(func() { replies[i] = s.ask(ctx, to.member, q) })
 	}
 	asking.Wait()
-	c.Round++
-	c.Watchers = make(map[ring.MemberID][]ring.PartitionID)
-	failures = make(map[ring.MemberID]error)
-	for i, r := range replies {
-		for _, k := range r.Keys {
-			keys = append(keys, replica.Key{Type: k.Type, Bucket: string(k.Bucket), Key: string(k.Key)})
+	all := watchAnswers{partitions: make(partitionsByMember), failures: make(map[ring.MemberID]string)}
+	for i, reply := range replies {
+		member := asked[i].member
+		for _, k := range reply.Keys {
+			all.keys = append(all.keys, replica.Key{Type: k.Type, Bucket: string(k.Bucket), Key: string(k.Key)})
 		}
-		if len(r.Partitions) > 0 {
-			c.Watchers[ids[i]] = r.Partitions
-		}
-		if r.Failure != "" {
-			failures[ids[i]] = errors.New(r.Failure)
+		all.partitions.add(member, reply.Partitions)
+		if reply.Failure != "" {
+			all.failures[member] = reply.Failure
 		}
 	}
-	slices.SortFunc(keys, replica.Key.Compare)
-	return slices.Compact(keys), failures
+	slices.SortFunc(all.keys, replica.Key.Compare)
+	all.keys = slices.Compact(all.keys)
+	return all
 }

@@ -16,9 +16,11 @@ import (
 	"github.com/ringd/ringd"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/devcluster"
 	"github.com/ringd/ringd/internal/backup/backingup"
 	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/cut"
 	"github.com/ringd/ringd/internal/bulk/records"
 	"github.com/ringd/ringd/internal/bulk/retry"
 	"github.com/ringd/ringd/internal/testing/clustertest"
@@ -26,7 +28,10 @@ import (
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
-const inPart = "may have transactions in part"
+const (
+	inPart           = "may have transactions in part"
+	unfinishedBackup = "unfinished.part"
+)
 
 var twinKeys = []string{"a", "b", "c", "d", "e", "f"}
 
@@ -46,7 +51,7 @@ func startTwins(t *testing.T) *twins {
 	w := &twins{session: &session{t: t, env: map[string]string{}}, vault: []string{t.TempDir(), "--key-file", filepath.Join(t.TempDir(), "key")}}
 	w.ok(append(words("backup init"), w.vault...)...)
 	w.members = clustertest.Start(t, devcluster.Config{
-		Members: append(devcluster.Alike(3), devcluster.Member{Name: "gateway", Gateway: true}), Partitions: 8,
+		Members: append(devcluster.Alike(4), devcluster.Member{Name: "gateway", Gateway: true}), Partitions: 8,
 		Configure: func(c *ringd.Config) {
 			c.Redis = "127.0.0.1:0"
 			c.BackupTo = w.vault[0]
@@ -106,15 +111,40 @@ func (w *twins) backUp(meanwhile func(bucketType string)) (dir string) {
 	writer, err := backupfile.NewWriter(&out, h)
 	must(err)
 	source := records.BulkClient{Client: w.client, RetryPolicy: retry.Policy{RetryFor: time.Minute}, Workers: 1}
-	must(backingup.Run(w.t.Context(), source, nil, writer, func(p records.Page) error {
+	must(backingup.Run(w.t.Context(), cut.Config{Cluster: source}, nil, writer, func(p records.Page) error {
 		if name := p.Section.BucketType; p.Last && p.Section.Partition == 3 && (name == "twins" || name == "redis") {
 			meanwhile(name)
 		}
 		return nil
 	}))
+	return w.dirWith("000001-full.ringbackup", out.Bytes())
+}
+
+func (w *twins) dirWith(name string, content []byte) (dir string) {
 	dir = w.t.TempDir()
-	must(os.WriteFile(filepath.Join(dir, "000001-full.ringbackup"), out.Bytes(), 0o600))
+	must(os.WriteFile(filepath.Join(dir, name), content, 0o600))
 	return dir
+}
+
+// slowPipe calls meanwhile when it gets a backup's first checkpoint.
+type slowPipe struct {
+	bytes.Buffer
+	meanwhile func()
+}
+
+func (p *slowPipe) Write(frame []byte) (int, error) {
+	if bytes.HasPrefix(frame, []byte("C\x00\x00")) {
+		p.meanwhile()
+	}
+	return p.Buffer.Write(frame)
+}
+
+// backUpToPipe runs "ringctl backup -", and calls meanwhile once the backup has begun to read.
+func (w *twins) backUpToPipe(meanwhile func()) (code exit.Code, said string, backup []byte) {
+	pipe := &slowPipe{meanwhile: sync.OnceFunc(meanwhile)}
+	operator := &session{t: w.t, env: w.env, out: pipe}
+	code, _, said = operator.run(words("backup - --workers 1")...)
+	return code, said, pipe.Bytes()
 }
 
 // whyNotWhole returns the mark of the newest backup at a place.
@@ -127,19 +157,12 @@ func (w *twins) whyNotWhole(place []string) string {
 	return last["not_whole_because"].(string)
 }
 
-// wantWhole restores the first backup without a mark. On a busy machine, a backup may rightly get one.
+// wantWhole makes a backup and restores it.
 func (w *twins) wantWhole(what string, backUp func() (place []string)) (place []string) {
 	w.t.Helper()
-	for i := 0; ; i++ {
-		place = backUp()
-		why := w.whyNotWhole(place)
-		if why == "" {
-			break
-		}
-		w.t.Logf("%s is marked: %s", what, why)
-		if i == 8 {
-			w.t.FailNow()
-		}
+	place = backUp()
+	if why := w.whyNotWhole(place); why != "" {
+		w.t.Errorf("%s is marked: %s", what, why)
 	}
 	w.restores++
 	into := fmt.Sprint(w.restores)
@@ -219,12 +242,58 @@ func TestBackupsKeepTransactionsWhole(t *testing.T) {
 	w.wantMarked(w.backUp(func(string) {}), "backup_whole_transactions")
 	w.ok(words("settings set backup_whole_transactions on")...)
 
-	w.wantMarked(w.backUp(func(bucketType string) {
-		if bucketType == "twins" {
-			must(w.members.Stop("m2"))
-			must(w.members.Restart(t.Context(), "m2"))
-			must(w.members.Stop("m3"))
-		}
-	}), "too few owners")
+	// The second attempt reads no section for the first time. One of the two transactions deletes "odd".
+	for range 2 {
+		w.wantWhole("a resumed backup", func() []string {
+			first, err := os.ReadFile(filepath.Join(betweenPages()[0], "000001-full.ringbackup"))
+			must(err)
+			dir := w.dirWith(unfinishedBackup, first)
+			wait.For(t, "a transaction", w.writeStrict)
+			w.writeBoth()
+			wait.For(t, "a transaction", w.writeStrict)
+			w.ok("backup", dir, "--resume")
+			return []string{dir}
+		})
+		hasAll(t, w.ok("get", "--bucket-type", "twins", fmt.Sprint(w.restores), "a"), fmt.Sprint(w.serial.Load()))
+	}
+
+	code, said, backup := w.backUpToPipe(func() {
+		w.ok(words("bucket-type create late --strict")...)
+		wait.For(t, "a transaction", func(ctx context.Context) error {
+			_, err := w.client.Transact(ctx, client.Transaction{Then: []client.Operation{
+				w.client.BucketType("late").Bucket("0").PutOp("a", nil), w.client.BucketType("twins").Bucket("other").PutOp("a", nil),
+			}})
+			return err
+		})
+	})
+	if code != exit.Failed {
+		t.Errorf("a backup that lacks a part of a transaction exits with %d", code)
+	}
+	hasAll(t, said, "can't keep transactions whole", "bucket type late")
+	w.fails(exit.Failed, "", "restore", w.dirWith("000001-full.ringbackup", backup))
+
+	w.wantWhole("a backup during which most owners restart", func() []string {
+		return []string{w.backUp(func(bucketType string) {
+			if bucketType == "twins" {
+				must(w.members.Stop("m2"))
+				must(w.members.Restart(t.Context(), "m2"))
+				w.writeBoth()
+				must(w.members.Stop("m3"))
+			}
+		})}
+	})
 	w.wantWhole("a backup while a member is down", betweenPages)
+	must(w.members.Restart(t.Context(), "m3"))
+
+	w.wantWhole("a backup during moves", func() []string {
+		defer w.keepWriting()()
+		code, said, backup := w.backUpToPipe(func() {
+			w.ok(words("leave m4")...)
+			w.ok(words("commit --yes --wait --every 100ms")...)
+		})
+		if code != exit.OK {
+			t.Fatal(said)
+		}
+		return []string{w.dirWith("000001-full.ringbackup", backup)}
+	})
 }

@@ -37,6 +37,7 @@ Members that were started with --backup-to make backups by themselves.
 A backup has every write that a majority of its owners had acknowledged when the
 backup started. It is not a snapshot: later writes may be in it or not. If most owners
 of some key are down for --retry-for, the backup stops, and --resume continues it.
+A backup has each transaction wholly or not at all. If it can't ensure that, it fails.
 
 A backup has all values and the hashes of all passwords. It leaves out the bucket type
 feed-groups, which has the positions of groups that read feeds. It names the groups,

@@ -17,7 +17,9 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 	"github.com/ringd/ringd/internal/backup/backingup"
 	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/backup/cut"
 	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/bulk/extsort"
 	"github.com/ringd/ringd/internal/bulk/records"
 )
 
@@ -89,7 +91,7 @@ func (r *backupRun) toStdout(ctx context.Context) error {
 	}
 	w, err := backupfile.NewWriter(r.ctl.Out, r.header)
 	if err == nil {
-		err = r.write(ctx, w)
+		err = r.write(ctx, w, extsort.Space{})
 	}
 	if err == nil {
 		err = r.ctl.SyncOut()
@@ -139,7 +141,7 @@ func (r *backupRun) toDir(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	if err := r.write(ctx, w); errors.Is(err, backupfile.ErrCorrupt) {
+	if err := r.write(ctx, w, extsort.Space{Dir: path}); errors.Is(err, backupfile.ErrCorrupt) {
 		return withAdvice(ctx, err, "--full writes a backup that needs no earlier one")
 	} else if err != nil {
 		return withAdvice(ctx, err, "the backup is unfinished, and --resume continues it")
@@ -173,6 +175,8 @@ func (r *backupRun) writerIn(ctx context.Context, dir *backupfile.Dir, path stri
 			!slices.Equal(w.Header().Skipped, r.header.Skipped)):
 		return nil, exit.New(exit.Failed, "repeat its flags, or leave out --resume to start over",
 			"the unfinished backup is of another cluster, or was begun with other flags or on another base backup")
+	case w != nil && w.Header().LacksStrictType(r.header):
+		r.ctl.Note("starting over, because a strict bucket type was created after the unfinished backup began")
 	case w != nil:
 		r.ctl.Note(fmt.Sprintf("resuming the backup of %s after %d records",
 			w.Header().Started.Format(time.RFC3339), w.Totals().Records))
@@ -213,11 +217,12 @@ func (r *backupRun) buildOn(ctx context.Context, paths ...string) error {
 	return nil
 }
 
-func (r *backupRun) write(ctx context.Context, w *backupfile.Writer) error {
+func (r *backupRun) write(ctx context.Context, w *backupfile.Writer, scratch extsort.Space) error {
 	sections := int64(len(w.Header().BucketTypes)) * int64(w.Header().Partitions)
 	meter := newRecordMeter(r.ctl, r.flags.quiet, "read", sections)
 	defer meter.Close()
-	return backingup.Run(ctx, r.cluster, r.base, w, func(p records.Page) error {
+	config := cut.Config{Cluster: r.cluster, Scratch: scratch, Note: r.ctl.Note}
+	return backingup.Run(ctx, config, r.base, w, func(p records.Page) error {
 		if p.IsTypeDeleted {
 			r.ctl.Note(backingup.DeletedTypeNote(p))
 		}

@@ -11,6 +11,7 @@ const blockBytes = 32 << 10
 
 // sortedRun is a sorted sequence of entries in a spillFile.
 type sortedRun struct {
+	space  Space
 	file   *spillFile
 	number int
 	blocks []extent // blocks not yet read
@@ -29,7 +30,7 @@ func (r *sortedRun) advance() (ok bool, err error) {
 		}
 		r.block, err = r.file.read(r.blocks[0], r.block)
 		if err != nil {
-			return false, fileError(err)
+			return false, r.space.fileError(err)
 		}
 		r.blocks = r.blocks[1:]
 		r.unread = r.block

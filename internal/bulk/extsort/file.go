@@ -25,7 +25,7 @@ type extent struct {
 	length int
 }
 
-func createFile() (*spillFile, error) {
+func createFile(dir string) (*spillFile, error) {
 	var key [32]byte
 	_, _ = rand.Read(key[:]) // this never returns an error
 	block, err := aes.NewCipher(key[:])
@@ -36,11 +36,11 @@ func createFile() (*spillFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	disk, err := os.CreateTemp("", "ringctl-sort-")
+	disk, err := os.CreateTemp(dir, ".ringd-sort-")
 	if err != nil {
 		return nil, err
 	}
-	// Unlink the file now, so that it disappears even if ringctl is killed. This fails on Windows,
+	// Unlink the file now, so that it disappears even if the process is killed. This fails on Windows,
 	// which can't remove open files.
 	err = os.Remove(disk.Name())
 	return &spillFile{disk: disk, hasName: err != nil, aead: aead}, nil
@@ -72,9 +72,9 @@ func (f *spillFile) remove() {
 
 // CheckTempDir returns an error if no temporary file can be made.
 func CheckTempDir() error {
-	f, err := createFile()
+	f, err := createFile("")
 	if err != nil {
-		return fileError(err)
+		return Space{}.fileError(err)
 	}
 	f.remove()
 	return nil

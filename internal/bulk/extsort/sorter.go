@@ -18,9 +18,18 @@ const RunBytes = 16 << 20
 // offsetBytes is the size of an element of Sorter.offsets.
 const offsetBytes = 8
 
+// Space says where a Sorter keeps its temporary file. The zero value is TMPDIR.
+type Space struct {
+	Dir string
+	// CheckRoom, if not nil, returns an error if the file must not grow by another RunBytes.
+	CheckRoom func() error
+}
+
 // Sorter is a stable external sort of entries by key. The zero value is ready to use. The caller
 // must call Reset when done.
 type Sorter struct {
+	Space Space
+
 	// entries holds the encoded entries that have not been spilled to disk. offsets holds the start of
 	// each.
 	entries []byte
@@ -45,7 +54,7 @@ func (s *Sorter) Size() int64 { return s.spilled + int64(len(s.entries)+offsetBy
 func (s *Sorter) Add(key, value []byte) error {
 	if s.Size()-s.spilled >= RunBytes {
 		if err := s.spill(); err != nil {
-			return fileError(err)
+			return s.Space.fileError(err)
 		}
 	}
 	s.offsets = append(s.offsets, len(s.entries))
@@ -60,7 +69,7 @@ func (s *Sorter) Drain(visit func(key, value []byte) error) error {
 	defer s.Reset()
 	if s.file != nil {
 		if err := s.spill(); err != nil {
-			return fileError(err)
+			return s.Space.fileError(err)
 		}
 		return merge(s.runs, visit)
 	}
@@ -79,7 +88,7 @@ func (s *Sorter) Reset() {
 	if s.file != nil {
 		s.file.remove()
 	}
-	*s = Sorter{entries: s.entries[:0], offsets: s.offsets[:0]}
+	*s = Sorter{Space: s.Space, entries: s.entries[:0], offsets: s.offsets[:0]}
 }
 
 func (s *Sorter) sort() {
@@ -92,14 +101,19 @@ func (s *Sorter) sort() {
 
 // spill moves the entries from memory to the file, as one run.
 func (s *Sorter) spill() (err error) {
+	if s.Space.CheckRoom != nil {
+		if err := s.Space.CheckRoom(); err != nil {
+			return err
+		}
+	}
 	if s.file == nil {
-		s.file, err = createFile()
+		s.file, err = createFile(s.Space.Dir)
 		if err != nil {
 			return err
 		}
 	}
 	s.sort()
-	r := &sortedRun{file: s.file, number: len(s.runs)}
+	r := &sortedRun{space: s.Space, file: s.file, number: len(s.runs)}
 	var block []byte
 	for i, offset := range s.offsets {
 		_, _, length := cutEntry(s.entries[offset:])
@@ -121,6 +135,9 @@ func (s *Sorter) spill() (err error) {
 	return nil
 }
 
-func fileError(err error) error {
+func (s Space) fileError(err error) error {
+	if s.Dir != "" {
+		return fmt.Errorf("sorting in a temporary file in %s: %w", s.Dir, err)
+	}
 	return fmt.Errorf("sorting in a temporary file (set TMPDIR to use another directory): %w", err)
 }
