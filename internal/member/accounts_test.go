@@ -92,17 +92,15 @@ func TestAccountsReachAGatewayAtOnce(t *testing.T) {
 	config := securedConfig(t, s.ca, "gateway", s.Endpoints().GRPC)
 	config.Role = state.RoleGateway
 	gateway := startConfig(t, config)
-	conn := connectWith(t, gateway, s.dirOf(t, "app"))
-	whoAmI := func() error {
-		return errOf(ringdv1.NewAccountsClient(conn).WhoAmI(t.Context(), &ringdv1.WhoAmIRequest{}))
-	}
-	for range 3 {
-		s.newUser(t, "app", oneBucket("b"), toRead)
-		must(t, whoAmI())
+	for _, user := range []string{"app1", "app2", "app3"} {
+		conn := connectWith(t, gateway, s.dirOf(t, user))
+		refusedWith(t, whoAmI(t.Context(), conn), codes.Unauthenticated, "no such user")
+		s.newUser(t, user, oneBucket("b"), toRead)
+		must(t, whoAmI(t.Context(), conn))
 		wait.Until(t, "the gateway reads", func() bool {
 			return errOf(ringdv1.NewKVClient(conn).Get(t.Context(), &ringdv1.GetRequest{Key: keyInBucket("b")})) == nil
 		})
-		must(t, errOf(s.accounts.RemoveUser(t.Context(), &ringdv1.RemoveUserRequest{Name: "app"})))
-		refusedWith(t, whoAmI(), codes.Unauthenticated, "no such user")
+		must(t, errOf(s.accounts.RemoveUser(t.Context(), &ringdv1.RemoveUserRequest{Name: user})))
+		refusedWith(t, whoAmI(t.Context(), conn), codes.Unauthenticated, "no such user")
 	}
 }

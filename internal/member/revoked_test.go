@@ -2,7 +2,15 @@ package member
 
 import (
 	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -13,6 +21,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -46,6 +55,34 @@ func TestRemovedUserStaysOut(t *testing.T) {
 	must(t, whoAmI(ctx, s.newUser(t, "shop", nil)))
 	refusedWith(t, whoAmI(ctx, open), codes.Unauthenticated, "is revoked")
 	refusedWith(t, whoAmI(ctx, connectWith(t, s.Member, old)), codes.Unauthenticated, "is revoked")
+}
+
+// dirFromTheFuture returns a directory with a certificate that "ringctl cert client" issues two hours from now.
+func (s securedMember) dirFromTheFuture(t *testing.T, user string) string {
+	caDir, dir := s.ca.Dir(s.ca.Pair, nil), s.ca.ClientDir(user)
+	load := func(dir string) tls.Certificate {
+		pair, err := tls.LoadX509KeyPair(filepath.Join(dir, certs.CertFile), filepath.Join(dir, certs.KeyFile))
+		must(t, err)
+		return pair
+	}
+	cert, issued := load(dir).Leaf, time.Now().Add(2*time.Hour)
+	cert.NotBefore = issued.Add(-24 * time.Hour)
+	cert.URIs[0].Path = fmt.Sprint("/", issued.UnixMilli())
+	der, err := x509.CreateCertificate(rand.Reader, cert, s.ca.Cert, cert.PublicKey, load(caDir).PrivateKey)
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(dir, certs.CertFile), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
+	return dir
+}
+
+func TestRemovedUserStaysOutIfTheCAsClockIsAhead(t *testing.T) {
+	t.Parallel()
+	s, ctx := startSecured(t), t.Context()
+	s.newUser(t, "shop", nil)
+	ahead := connectWith(t, s.Member, s.dirFromTheFuture(t, "shop"))
+	must(t, whoAmI(ctx, ahead))
+	must(t, errOf(s.accounts.RemoveUser(ctx, &ringdv1.RemoveUserRequest{Name: "shop"})))
+	s.newUser(t, "shop", nil)
+	refusedWith(t, whoAmI(ctx, ahead), codes.Unauthenticated, "is revoked")
 }
 
 func TestGrantsEndWithTheirBucketType(t *testing.T) {
@@ -91,7 +128,7 @@ func (s securedMember) checkRevoked(t *testing.T, name, tlsDir string) {
 		must(t, err)
 		var decoded struct{ Error struct{ Message string } }
 		must(t, json.Unmarshal(answer.Body, &decoded))
-		says(t, textError(decoded.Error.Message), "is revoked")
+		says(t, errors.New(decoded.Error.Message), "is revoked")
 	}
 	for method, first := range map[string]any{
 		peerpb.Peer_Exchange_FullMethodName: &peerpb.Frame{Hello: hello},
@@ -100,10 +137,6 @@ func (s securedMember) checkRevoked(t *testing.T, name, tlsDir string) {
 		says(t, connectWith(t, s.Member, tlsDir).Invoke(t.Context(), method, first, new(peerpb.Frame)), "is revoked")
 	}
 }
-
-type textError string
-
-func (e textError) Error() string { return string(e) }
 
 // The member that leaves is one of two voters, so the cluster needs it until raft has dropped it.
 func TestCertificateEndsWithItsMember(t *testing.T) {
