@@ -47,6 +47,7 @@ type disasterRun struct {
 var disasters = []operatorAction[*disasterRun]{
 	{"take snapshots", "", 4, (*disasterRun).takeSnapshots},
 	{"put all snapshots back", "snapshots", 6, (*disasterRun).restoreSnapshots},
+	{"put one member back", "snapshots", 3, (*disasterRun).rollBackOne},
 	{"start copies beside the originals", "copies", 3, (*disasterRun).startCopies},
 	{"let a copy take over", "copies", 1, (*disasterRun).takeOverOne},
 	{"start copies while the cluster is down", "copies", 1, (*disasterRun).takeOverAll},
@@ -62,6 +63,7 @@ var disasters = []operatorAction[*disasterRun]{
 	{"drop a bucket that is being restored", "", 8, (*disasterRun).dropRestoredBucket},
 	{"delete a type that is being restored", "", 6, (*disasterRun).deleteRestoredType},
 	{"resume the restore", "", 12, (*disasterRun).resumeRestore},
+	{"back up during moves and transfers", "members", 2, (*disasterRun).backUpDuringMoves},
 	{"change a setting", "", 3, (*disasterRun).changeSetting},
 	{"create a bucket type", "", 2, (*disasterRun).createType},
 	{"repair", "", 2, (*disasterRun).repair},
