@@ -49,9 +49,9 @@ func (r *result) String() string {
 var (
 	crashLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |unexpected fault address ).*`)
 	// repairEvent matches the events with which a member reports a fault of its own files.
-	repairEvent = regexp.MustCompile(`event=(\w*(corrupt|damaged|incomplete|repairing|discarded)\w*)`)
+	repairEvent = regexp.MustCompile(`event=(\w*(corrupt|damaged|incomplete|repairing|discarded|rolled_back)\w*)`)
 	// damageEvent matches those of them that a restored member, which only lacks data, must not report.
-	damageEvent = regexp.MustCompile(`event=\w*(corrupt|damaged|discarded)\w*`)
+	damageEvent = regexp.MustCompile(`event=\w*(corrupt|damaged|discarded|rolled_back)\w*`)
 )
 
 // judge returns the result of a trial that has ended.

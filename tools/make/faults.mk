@@ -18,7 +18,7 @@ RUNS ?= 1000
 KEYS ?= all
 
 .PHONY: sim jepsen payments one-writer operator operator-sites operator-disasters disk-faults backup-test backup-faults
-.PHONY: backup-contents sites soak
+.PHONY: restarts backup-contents sites soak
 
 sim: ## simulated runs of the state machines, each decided by its seed (RUNS, SEED, KEYS, ARGS)
 	$(GO) test ./internal/testing/sim -run '^TestRuns$$' -count=1 -timeout 0 -v -sim.runs $(RUNS) -sim.seed $(SEED) -sim.workloads $(KEYS) $(ARGS)
@@ -40,6 +40,9 @@ operator-sites: ## an operator of linked sites (TIME, SEED, ARGS="--ringd PATH -
 
 operator-disasters: ## an operator who copies, recovers and restores one cluster; a seed for each minute (TIME, SEED, ARGS)
 	$(GO) run ./jepsen one-writer --disasters --each 1m --time $(TIME) --seed $(SEED) $(ARGS)
+
+restarts: ## 100 kills, power losses and restarts under writes, after which no member may be taken for rolled back (SEED); needs root
+	$(TEST) -tags nightly ./jepsen -count=1 -timeout 0 -v -run '^TestNoInnocentMemberIsRebuilt$$' -restarts.seed $(SEED) $(ARGS)
 
 disk-faults: ## one fault in one file of one member, for every kind of file, and restores of all members from snapshots (TRIALS, SEED, RUN=regexp, ARGS="--ringd PATH"); needs root
 	$(GO) run ./jepsen disk-faults --trials $(TRIALS) --seed $(SEED) --only '$(value RUN)' $(ARGS)

@@ -82,7 +82,7 @@ nightly: ## fresh seeds, planted bugs, unit tests under the race detector, upgra
 	$(MAKE) --keep-going --jobs 2 nightly-faults nightly-simulated && exit $$failed
 
 nightly-faults:
-	$(MAKE) $(EACH) soak HOURS=0.17 one-writer TIME=10m nightly-register nightly-disasters disk-faults TRIALS=27
+	$(MAKE) $(EACH) soak HOURS=0.17 one-writer TIME=10m nightly-register nightly-disasters restarts disk-faults TRIALS=27
 
 nightly-register:
 	$(MAKE) jepsen WORKLOAD=register TIME=30s
