@@ -131,6 +131,22 @@ func (s Set) GrantsOf(u User) []Grant {
 	return grants
 }
 
+// HasGrantsOn reports whether a grant of a user or role names the given bucket type.
+func (s Set) HasGrantsOn(bucketType string) bool {
+	names := func(g Grant) bool { return g.Range.Type == bucketType }
+	for _, u := range s.Users {
+		if slices.ContainsFunc(u.Grants, names) {
+			return true
+		}
+	}
+	for _, r := range s.Roles {
+		if slices.ContainsFunc(r.Grants, names) {
+			return true
+		}
+	}
+	return false
+}
+
 // WithoutGrantsOn returns s without the grants that name the given bucket type.
 func (s Set) WithoutGrantsOn(bucketType string) Set {
 	others := func(grants []Grant) []Grant {

@@ -49,8 +49,9 @@ func (s *State) changeAccounts(c account.Change) error {
 // endGrantsOn removes the grants on a deleted bucket type, which would open a new type of its name. It does
 // nothing while a member runs an earlier release, because all members must reach the same state.
 func (s *State) endGrantsOn(bucketType string) {
-	if s.Accounts != nil && s.Has(capabilityRevocations) {
+	if s.AccountSet().HasGrantsOn(bucketType) && s.Has(capabilityRevocations) {
 		s.Accounts = new(s.Accounts.WithoutGrantsOn(bucketType))
+		s.HasEndedGrants = true
 	}
 }
 

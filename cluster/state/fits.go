@@ -42,6 +42,8 @@ func (s *State) CheckFitsBucketTypes(m Member) error {
 			"the cluster has set backup_whole_transactions, and member %s runs a release without it: upgrade it"),
 		ifCluster(s.usesRevocations(), capabilityRevocations,
 			"the cluster has revoked certificates, and member %s runs a release that would accept them: upgrade it"),
+		ifCluster(s.HasEndedGrants, capabilityRevocations,
+			"grants have ended with their bucket type, and member %s runs a release that would keep them: upgrade it"),
 		ifCluster(s.Settings.changesScrub(), CapabilityScrub,
 			"the cluster has set scrub_every, and member %s runs a release without it: upgrade it"),
 		ifCluster(s.Backups != Backups{} || s.Settings.changesBackups(), CapabilityBackups,

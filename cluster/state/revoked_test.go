@@ -116,3 +116,23 @@ func TestGrantsThatAnEarlierReleaseHasLeft(t *testing.T) {
 		t.Error("the grant opens the new type")
 	}
 }
+
+// Release 0.8 keeps the grants when it applies the same log, so it must not run such a cluster.
+func TestEndedGrantsKeepEarlierReleasesOut(t *testing.T) {
+	grant := &account.Grants{Role: "r", Grants: []account.Grant{{Action: account.Read, Range: account.Range{Type: "t"}}}}
+	s := mustApply(t, stateOfWire(t, 12),
+		Command{CreateBucketType: bucketType("t", 3)}, Command{CreateBucketType: bucketType("other", 3)},
+		Command{ChangeAccounts: &account.Change{CreateRole: new("r")}}, Command{ChangeAccounts: &account.Change{Grant: grant}})
+	older := someMember(8)
+	older.Capabilities, older.WireVersion = CapabilitiesOf(11), 11
+	for _, name := range []string{"other", "t"} {
+		s = mustApply(t, s, Command{DeleteBucketType: &DeleteBucketType{Name: name}})
+		isGranted := name == "t"
+		if err := s.CheckFitsBucketTypes(older); (err != nil) != isGranted {
+			t.Errorf("after the deletion of %q, a member of release 0.8 gets %v", name, err)
+		}
+		if isKept := len(s.Accounts.Roles["r"].Grants) == 1; isKept == isGranted {
+			t.Errorf("after the deletion of %q, the grants are %v", name, s.Accounts.Roles["r"].Grants)
+		}
+	}
+}

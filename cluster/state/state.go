@@ -43,6 +43,9 @@ type State struct {
 	Accounts *account.Set `json:"accounts,omitempty"`
 	// Revoked has the certificates of removed members. Once it is not zero, all members have capabilityRevocations.
 	Revoked account.Revocations `json:"revoked,omitzero"`
+	// HasEndedGrants is true once grants have ended with their bucket type. Release 0.8 would keep them
+	// when it applies the log, so this field makes it refuse the state.
+	HasEndedGrants bool `json:"has_ended_grants,omitempty"`
 	// GossipKeys is zero until the cluster makes a key. From then on, all members have CapabilityGossipKeys.
 	GossipKeys GossipKeys `json:"gossip_keys,omitzero"`
 	// Backups is zero until a member claims a backup, or a backup is requested. From then on, all
