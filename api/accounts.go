@@ -116,10 +116,11 @@ func (s *Accounts) DisableAccounts(
 func (s *Accounts) ExportAccounts(
 	ctx context.Context, _ *ringdv1.ExportAccountsRequest,
 ) (*ringdv1.ExportAccountsResponse, error) {
-	accounts, err := s.latest(ctx)
+	clusterState, _, err := latestState(ctx, s.backend)
 	if err != nil {
 		return nil, err
 	}
+	accounts := clusterState.AccountsToExport()
 	out := &ringdv1.ExportAccountsResponse{
 		Enabled: accounts.Enabled,
 		Users:   uint32(len(accounts.Users)),

@@ -16,6 +16,18 @@ func (s *State) AccountSet() account.Set {
 	return *s.Accounts
 }
 
+// AccountsToExport returns the accounts without the grants that earlier releases have left on deleted
+// bucket types. Another cluster does not know of the deletions, so they would open new types there.
+func (s *State) AccountsToExport() account.Set {
+	accounts := s.AccountSet()
+	for name := range s.DeletedTypes {
+		if _, exists := s.BucketTypes[name]; !exists && name != RedisType && accounts.HasGrantsOn(name) {
+			accounts = accounts.WithoutGrantsOn(name)
+		}
+	}
+	return accounts
+}
+
 func (s *State) changeAccounts(c account.Change) error {
 	if err := s.checkAllHave(CapabilityAccounts, "without accounts"); err != nil {
 		return err

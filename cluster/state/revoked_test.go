@@ -107,6 +107,9 @@ func TestGrantsThatAnEarlierReleaseHasLeft(t *testing.T) {
 	if len(s.Accounts.Roles["r"].Grants) != 1 {
 		t.Fatal("the state differs from that of release 0.8")
 	}
+	if s.AccountsToExport().HasGrantsOn("t") {
+		t.Error("a backup takes the grant to a cluster that does not know of the deletion")
+	}
 	for id, m := range s.Members {
 		s = mustApply(t, s, Command{TypeCleared: &TypeCleared{Name: "t", Number: s.DeletedTypes["t"].Number, By: id}})
 		m.WireVersion = 12
@@ -114,6 +117,9 @@ func TestGrantsThatAnEarlierReleaseHasLeft(t *testing.T) {
 	}
 	if s = mustApply(t, s, Command{CreateBucketType: bucketType("t", 3)}); len(s.Accounts.Roles["r"].Grants) != 0 {
 		t.Error("the grant opens the new type")
+	}
+	if s = mustApply(t, s, Command{ChangeAccounts: &account.Change{Grant: grant}}); !s.AccountsToExport().HasGrantsOn("t") {
+		t.Error("a backup lacks the grant on the new type")
 	}
 }
 
