@@ -65,9 +65,10 @@ func (r grantChecker) checkShares(clusterState *state.State, bucketType string) 
 
 // mayEndTerm reports whether to trust the caller's claim that another site was promoted to be the
 // bucket type's home. That claim stops the old home's writes. The link's own user is trusted even
-// if it may only read, because a standby has to be able to take over.
+// if it may only read, because a standby has to be able to take over. A link that was made while
+// accounts were off has no user, so it trusts every user that may carry the type.
 func (r grantChecker) mayEndTerm(e linkEnd) bool {
-	return r.hasOffered(e.link) || r.mayWrite(e.bucketType.Name)
+	return e.link.Login.User == "" || r.hasOffered(e.link) || r.mayWrite(e.bucketType.Name)
 }
 
 // checkMayTakeOver checks that the caller may become the user of a link of t with the given

@@ -136,3 +136,28 @@ func TestOldHomeBelievesAStandbyThatMayOnlyRead(t *testing.T) {
 	east.awaitStatus(func(t *ringdv1.LinkedType) bool { return !t.Home })
 	mustRefuse(t, errOf(east.bucket("t").Put(ctx, "k", []byte("v"))), "read-only at this site")
 }
+
+// Members ignore logins while accounts are off, so such a link has no user of its own.
+func TestOldHomeBelievesAStandbyThatWasLinkedWithoutAccounts(t *testing.T) {
+	t.Parallel()
+	ctx, east, west := t.Context(), startSecured(t, "east"), startSecured(t, "west")
+	accounts := ringdv1.NewAccountsClient(east.as("admin"))
+	east.create(strict("t"))
+	must(t, errOf(accounts.CreateUser(ctx, &ringdv1.CreateUserRequest{Name: "link"})))
+	must(t, errOf(accounts.Grant(ctx, &ringdv1.GrantRequest{
+		User:    "link",
+		Actions: []ringdv1.Action{ringdv1.Action_ACTION_LIST, ringdv1.Action_ACTION_READ},
+		Range:   &ringdv1.Range{BucketType: "t"},
+	})))
+	must(t, errOf(accounts.DisableAccounts(ctx, &ringdv1.DisableAccountsRequest{})))
+	r := west.request(east.testSite, "t")
+	r.Login = east.loginOf("link")
+	line := west.linkByCable(east.testSite, r)
+	must(t, errOf(accounts.EnableAccounts(ctx, &ringdv1.EnableAccountsRequest{})))
+
+	line.cut()
+	west.promoteAs(forced, "may be lost")
+	line.mend()
+	east.awaitStatus(func(t *ringdv1.LinkedType) bool { return !t.Home })
+	mustRefuse(t, errOf(east.bucket("t").Put(ctx, "k", []byte("v"))), "read-only at this site")
+}
