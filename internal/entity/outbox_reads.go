@@ -77,7 +77,8 @@ func (h *Host) readOutbox(ctx context.Context, s mailbox.Sender) (mailbox.Outbox
 	case <-read.done:
 		return read.outbox, read.err
 	case <-ctx.Done():
-		return nil, replica.Errorf(replica.KindUnavailable, "the outbox of %v can't be read in time", s.From)
+		return nil, replica.Errorf(replica.KindUnavailable,
+			"the outbox of key %q of service %q can't be read in time", s.From.Key, s.From.Service)
 	}
 }
 
@@ -101,14 +102,16 @@ func (h *Host) getOutbox(s mailbox.Sender) (mailbox.Outbox, error) {
 	defer cancel()
 	found, err := h.client.BucketType(s.BucketType).Bucket(s.From.Service).Get(ctx, s.From.Key)
 	if found.Context == nil && err != nil {
-		return nil, errorOf(err, fmt.Sprintf("the outbox of %v can't be read", s.From), false)
+		return nil, errorOf(err,
+			fmt.Sprintf("the outbox of key %q of service %q can't be read", s.From.Key, s.From.Service), false)
 	}
 	if len(found.Siblings) == 0 {
 		return nil, nil
 	}
 	record, err := decodeRecord(found.Siblings[0].Value)
 	if err != nil {
-		return nil, permanentErrorf("the key of %v holds a value that is not an entity record: %v", s.From, err)
+		return nil, permanentErrorf("key %q of service %q holds a value that is not an entity record: %v",
+			s.From.Key, s.From.Service, err)
 	}
 	return record.Outbox, nil
 }

@@ -172,6 +172,9 @@ func TestCorruptTable(t *testing.T) {
 		if e.Kind == event.StoreCorrupt && e.Detail != "" {
 			told.Add(1)
 		}
+		if strings.Contains(e.Detail, string(tableKey(0))) {
+			t.Errorf("an event names a key: %s", e.Detail)
+		}
 	}
 	s, err := Open(testDir, o)
 	if err != nil {
