@@ -18,7 +18,7 @@ func MakePrivate(path string) error {
 		return err
 	}
 	if err := os.Chmod(path, info.Mode()&^others); err != nil {
-		return fmt.Errorf("other users can read the store: %w: give that directory the mode 0700", err)
+		return fmt.Errorf("other users can read the store: %w: make the member's user the owner of that directory, on a file system that has modes", err)
 	}
 	return nil
 }
