@@ -69,3 +69,20 @@ func TestFirstLinkNeedsAConfirmationIfBothSitesHaveKeys(t *testing.T) {
 	empty.link(east, "default")
 	empty.awaitKeys("default", 2)
 }
+
+// An empty relay may yet get old keys from a third site, and pass them on.
+func TestEmptySiteThatPullsFromAThirdNeedsAConfirmation(t *testing.T) {
+	t.Parallel()
+	east, relay, west := startSite(t, "east", 1, 8), startSite(t, "relay", 1, 8), startSite(t, "west", 1, 8)
+	east.create(lastWriteWins("t"))
+	relay.link(east, "t")
+	relay.unlink(east)
+	west.link(east, "t")
+	west.unlink(east)
+	r := relay.request(west, "t")
+	r.Direction = pull
+	must(t, relay.tryLink(r))
+	r = relay.request(east, "t")
+	r.Direction = push
+	relay.linkConfirmed(r)
+}

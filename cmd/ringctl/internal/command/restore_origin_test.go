@@ -37,6 +37,11 @@ func TestRestoreTakesOnlyWhatWasChosen(t *testing.T) {
 		e.fails(exit.Usage, "--users", words("restore --users --bucket b", ofProd)...)
 		e.fails(exit.Usage, "--users", words("restore --users --skip-users", ofProd)...)
 	})
+	t.Run("keys in only the last type", func(t *testing.T) {
+		e := startEmbedded(t, devcluster.Alike(1))
+		e.runAll("bucket-type create zones; put b k v --bucket-type zones")
+		e.fails(exit.Usage, "has keys", "restore", ofStaging)
+	})
 	t.Run("clusters", func(t *testing.T) {
 		e, newest := prod.sub(t), "000002-full.ringbackup"
 		fromStaging, fromProd := e.originOf(ofStaging), e.originOf(ofProd)
