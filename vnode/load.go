@@ -46,7 +46,7 @@ func (x *Executor) load(id ring.PartitionID) error {
 		}
 	}
 	if x.config.MayBeRestored || p.ownership.isIncomplete {
-		p.skipForgottenTerms()
+		p.skipForgottenTerms(x.strictClasses())
 	}
 	totals, err := p.hints.Totals()
 	if err != nil {

@@ -147,6 +147,7 @@ func TestSingleMemberRepeatsNoTokenAfterARollback(t *testing.T) {
 	t.Parallel()
 	c := proctest.StartPartitioned(t, 1, 8)
 	m := c.Members[0]
+	withoutType := snapshotDisk(t, m)
 	c.Ctl().Must(t, "bucket-type", "create", "locks", "--strict")
 	nextToken := func() uint64 {
 		lock, err := coord.NewLock(within(t), c.Client().BucketType("locks").Bucket("b"), "l", coord.DefaultTTL)
@@ -162,7 +163,7 @@ func TestSingleMemberRepeatsNoTokenAfterARollback(t *testing.T) {
 		}
 		return lease.Token()
 	}
-	nextToken()
+	first := nextToken()
 	snapshot := snapshotDisk(t, m)
 	m.Kill()
 	m.Start()
@@ -172,5 +173,14 @@ func TestSingleMemberRepeatsNoTokenAfterARollback(t *testing.T) {
 	m.Start()
 	if token := nextToken(); token <= last {
 		t.Errorf("the token is %d, and was %d before the rollback", token, last)
+	}
+
+	m.Kill()
+	m.Dir = withoutType
+	m.Start()
+	c.Ctl().Must(t, "repair") // loads the vnodes
+	c.Ctl().Must(t, "bucket-type", "create", "locks", "--strict")
+	if token := nextToken(); token <= first {
+		t.Errorf("the token is %d in the new bucket type, and was %d in the forgotten one", token, first)
 	}
 }
