@@ -5,6 +5,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -15,10 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/jepsen/internal/cluster"
@@ -117,7 +115,9 @@ func startRestartRun(t *testing.T) *restartRun {
 }
 
 func (r *restartRun) write(b *client.Bucket) {
-	for i := 0; clock.Sleep(r.t.Context(), 10*time.Millisecond); i++ {
+	pace := time.Tick(10 * time.Millisecond)
+	for i := 0; r.t.Context().Err() == nil; i++ {
+		<-pace
 		ctx, cancel := context.WithTimeout(r.t.Context(), 3*time.Second)
 		if _, err := b.Put(ctx, fmt.Sprint(i), make([]byte, 1000)); err == nil {
 			r.acked.Add(1)
@@ -160,11 +160,13 @@ func (r *restartRun) end(m *cluster.Member, how string, loss faultfs.Loss) error
 }
 
 func (r *restartRun) each(members []*cluster.Member, do func(*cluster.Member) error) {
-	var all errgroup.Group
-	for _, m := range members {
-		all.Go(func() error { return do(m) })
+	var all sync.WaitGroup
+	errs := make([]error, len(members))
+	for i, m := range members {
+		all.Go(func() { errs[i] = do(m) })
 	}
-	r.must(all.Wait())
+	all.Wait()
+	r.must(errors.Join(errs...))
 }
 
 func (r *restartRun) logOf(m *cluster.Member) []byte {
