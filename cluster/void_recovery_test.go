@@ -64,3 +64,11 @@ func TestFounderMayLeaveItsLog(t *testing.T) {
 		wantEqual(t, "the second log is void", s.VoidsLog(second.Log()), false)
 	}
 }
+
+func TestGatewayFollowsNoVoidRecovery(t *testing.T) {
+	h := idleHost(t)
+	before := h.node.State()
+	void := recoveredBy(before, 3)
+	wantEqual(t, "without the removal, it follows", h.node.follower.mayFollow(before, void), true)
+	wantEqual(t, "with the removal, it follows", h.node.follower.mayFollow(replaceM3(before), void), false)
+}
