@@ -41,12 +41,12 @@ func TestAWatchReportsTransactionsOverSeveralKeys(t *testing.T) {
 
 func TestAWatchThatMayHaveMissedKeysRefuses(t *testing.T) {
 	for name, fault := range map[string]func(*bench){
-		"crash":       func(b *bench) { b.crash() },
+		"crash": func(b *bench) { b.crash() },
 		"later round": func(b *bench) {
 			b.do(watchRound(1))
 			b.do(watchRound(2))
 		},
-		"end":         func(b *bench) { b.do(replica.WatchTransactions{ID: 1, Ends: true}) },
+		"end": func(b *bench) { b.do(replica.WatchTransactions{ID: 1, Ends: true}) },
 		"later watches": func(b *bench) {
 			for id := range uint64(4) {
 				b.do(replica.WatchTransactions{ID: 2 + id})
