@@ -25,7 +25,7 @@ var regressions = []regression{
 	{workloads: sim.OnlyStrict, seed: 1798633688785468076, situation: []string{"strict: write with unknown outcome was applied"}},
 	{workloads: sim.WithTransactions, seed: 1798672047729933512, situation: []string{"transaction: unknown outcome, and applied"}},
 	{workloads: sim.WithTransactions, seed: 1798672159829266114, situation: []string{"transaction: unknown outcome, and applied"}},
-	{workloads: sim.WithFeeds, seed: 1799044001800224456, situation: []string{"recovery that went back to former owners", "feed: position expired"}},
+	{workloads: sim.WithFeeds, seed: 1167, situation: []string{"recovery that went back to former owners", "feed: position expired"}},
 	{workloads: sim.WithIndexes, seed: 72, situation: []string{"blocks lost at several members", "drop: name of a deleted type used again"}},
 	{workloads: sim.WithIndexes, seed: 1798733766149168442, situation: []string{"blocks lost at several members", "drop: name of a deleted type used again"}},
 	{workloads: sim.WithRaise, seed: 1798784427540407554, situation: []string{"trees: scan of several pages"}},
@@ -33,7 +33,7 @@ var regressions = []regression{
 	{workloads: sim.WithSites, seed: 1798547241021843760, situation: []string{"sites: exactly-once increments cleared", "sites: put back from a copy"}},
 	{workloads: sim.WithSites, seed: 1798824838239372624, situation: []string{"sites: move of the home forced"}},
 	{workloads: sim.WithoutStrict, seed: 3125, situation: []string{"write to a large key handed over"}},
-	{workloads: sim.WithoutStrict, seed: 1798188501002559, situation: []string{"recovery", "restored disk"}},
+	{workloads: sim.WithoutStrict, seed: 1073, situation: []string{"recovery", "restored disk"}},
 	{workloads: sim.WithoutStrict, seed: 1798225401003576, situation: []string{"data of a slot that moved dropped"}},
 }
 
@@ -45,10 +45,11 @@ var plainSeeds = []struct {
 	{sim.AllWorkloads, []uint64{1798500000000205, 1798500000002825, 1798375414248431455, 1798397165027761256}},
 	{sim.OnlyStrict, []uint64{7, 34}},
 	{sim.WithTransactions, []uint64{1798707440551039759}},
+	{sim.WithFeeds, []uint64{1799044001800224456}},
 	{sim.WithIndexes, []uint64{1798520281670768197, 1798520281670768213}},
 	{sim.WithRaise, []uint64{1798719231316207139, 1798733100129688511}},
 	{sim.WithSites, []uint64{1798513318742817767, 1798513911450223697, 1798524310000000024}},
-	{sim.WithoutStrict, []uint64{3443, 10024, 50000312, 93000302, 1798188501002485, 1798203000000386}},
+	{sim.WithoutStrict, []uint64{3443, 10024, 50000312, 93000302, 1798188501002485, 1798188501002559, 1798203000000386}},
 }
 
 func (r regression) planned() plannedRun {
