@@ -265,7 +265,7 @@ func TestKeysInAlarmsAreTextAndNotForEveryUser(t *testing.T) {
 		w.mu.Unlock()
 		time.Sleep(time.Minute)
 		const summary, public = "1 alarm: handler_stuck (b)", "2 in service s (why)"
-		want := public + `: s "alice\n\x1b\xff\x60", s "` + strings.Repeat("x", 100) + `"...`
+		want := public + `: s key "alice\n\x1b\xff\x60", s key "` + strings.Repeat("x", 100) + `"...`
 		if got := w.wantHealth(summary).Alarms[0].Detail; got != want {
 			t.Errorf("without users, the alarm says %s", got)
 		}

@@ -36,11 +36,11 @@ var inputs = []Plant{
 		Name:    "free-space-counts-root-blocks",
 		Mistake: "free space includes the blocks reserved for root, so the disk fills up before writes are refused",
 		Edits: []Edit{{
-			File: "internal/member/data/disk.go",
-			Old:  "int64(s.Bavail)",
-			New:  "int64(s.Bfree)",
+			File: "storage/pebblestore/free_space.go",
+			Old:  "usage.AvailBytes",
+			New:  "usage.TotalBytes-usage.UsedBytes",
 		}},
-		Tested: &Tested{Package: "./internal/member/data", Test: "TestUsableBytes"},
+		Tested: &Tested{Package: "./internal/member/data", Test: "TestFreeSpaceIsWhatDfShows"},
 	},
 	{
 		Name:    "capability-ignores-leaving-members",
