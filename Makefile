@@ -1,4 +1,4 @@
-# Everything here needs Go 1.26, make and git. "integration" also needs a C compiler, as Go's race detector does.
+# Everything here needs Go 1.27, make and git. "integration" also needs a C compiler, as Go's race detector does.
 # Linters and generators are pinned in tools/ and run by go. .ci/install installs the other programs that tests need.
 GO ?= go
 

@@ -156,7 +156,6 @@ func (f *fixture) record(ctx context.Context, call any) error {
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	// With the race detector, Go 1.26 may crash if goroutines of a bubble select on expired timers at the same time.
 	if f.latency > 0 {
 		select {
 		case <-time.After(f.latency):

@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"encoding/binary"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/ringd/ringd/cluster/state"
 )
@@ -17,7 +16,7 @@ func (f *bootstrapper) bootstrap() error {
 	_, _ = rand.Read(seed[:]) // never fails: it ends the process instead
 	_, _ = rand.Read(secret)
 	hashSeed := cmp.Or(f.config.HashSeed, binary.BigEndian.Uint64(seed[:]))
-	s, err := state.New(uuid.NewString(), secret, hashSeed, f.config.Partitions, f.config.Replicas, f.member())
+	s, err := state.New(uuid.New().String(), secret, hashSeed, f.config.Partitions, f.config.Replicas, f.member())
 	if err != nil {
 		return err
 	}

@@ -5,8 +5,7 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/datadir"
@@ -211,7 +210,7 @@ func TestStartCountedBeforeCrash(t *testing.T) {
 	if d, err = OpenDir(m.path, m.name); err != nil {
 		t.Fatal(err)
 	}
-	if err := d.setStarts(state.StartRecord{Count: 2, Nonce: uuid.NewString()}); err != nil {
+	if err := d.setStarts(state.StartRecord{Count: 2, Nonce: uuid.New().String()}); err != nil {
 		t.Fatal(err)
 	}
 	if err := d.Close(); err != nil {

@@ -8,8 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
@@ -279,7 +278,7 @@ func (sc *startRecorder) commitStart() {
 	}
 	var start state.Start
 	for {
-		record, done := start.Next(sc.config.Dir.starts(), uuid.NewString)
+		record, done := start.Next(sc.config.Dir.starts(), func() string { return uuid.New().String() })
 		if done {
 			break
 		}

@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 120
     container:
       # .ci/install names Debian's packages. Tests make network namespaces, and mount file systems.
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     strategy:
       fail-fast: false
@@ -32,7 +32,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - run: .ci/install
         if: matrix.target != 'test'
       - uses: azure/setup-helm@v4

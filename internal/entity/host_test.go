@@ -15,7 +15,6 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/tracing"
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -65,7 +64,7 @@ func run(t *testing.T, change func(*Limits), test func(*testing.T, *fixture)) {
 		},
 	}
 	change(&def.Limits)
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := slog.New(slog.DiscardHandler)
 		tracer, err := tracing.New(t.Context(), tracing.Config{}, "m", nil, log)
 		if err != nil {

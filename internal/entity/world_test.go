@@ -24,7 +24,6 @@ import (
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/internal/monitor/tracing"
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -68,7 +67,7 @@ type testMember struct {
 // inWorld runs a test in which no member has started yet.
 func inWorld(t *testing.T, test func(*world)) {
 	t.Helper()
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, store: &store{
 			types: make(map[string]*ringdv1.BucketType), values: make(map[place]strictValue), sets: make(map[place]map[string]int64),
 		}}

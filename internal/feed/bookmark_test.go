@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -108,7 +108,7 @@ func TestShortPositionsLoseLittleInLargeClusters(t *testing.T) {
 		// repeatedMax is for each owner of a partition, each of which makes 50 changes a minute.
 		repeatedMax uint64
 	}{{256, 0, 0}, {1024, 20, 4}, {ring.PartitionsMax, 2, 150}} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			v := newVectors(t, c.partitions, c.crashes)
 			m := v.newMember().NewBookmark(v.source)
 			for minute := range 14 {
@@ -126,7 +126,7 @@ func TestShortPositionsLoseLittleInLargeClusters(t *testing.T) {
 }
 
 func TestBasesAreSharedAndBounded(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := newVectors(t, 128, 0)
 		members := []*PositionBaseStore{v.newMember(), v.newMember(), v.newMember()}
 		for i := range 300 {
@@ -153,7 +153,7 @@ func TestBasesAreSharedAndBounded(t *testing.T) {
 }
 
 func TestABaseOutlivesItsPositions(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := newVectors(t, 128, 0)
 		m := v.newMember().NewBookmark(v.source)
 		for range 24 {
@@ -171,7 +171,7 @@ func TestABaseOutlivesItsPositions(t *testing.T) {
 }
 
 func TestShortPositionsDoWithoutABase(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := newVectors(t, 128, 0)
 		m, writes := v.newMember().NewBookmark(v.source), 0
 		v.fate = func(request string) (f injectedFault) {
@@ -203,7 +203,7 @@ func TestShortPositionsDoWithoutABase(t *testing.T) {
 }
 
 func TestAnOldBaseIsBetterThanNone(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := newVectors(t, 128, 0)
 		member := v.newMember()
 		member.NewBookmark(v.source).Shorten(t.Context(), v.now())
@@ -221,7 +221,7 @@ func TestAnOldBaseIsBetterThanNone(t *testing.T) {
 }
 
 func TestShortPositionHoldsAFirstReading(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := newVectors(t, 1024, 10)
 		at := v.now()
 		for p := 500; p < len(at); p++ {
@@ -250,7 +250,7 @@ func TestShortPositionHoldsAFirstReading(t *testing.T) {
 }
 
 func TestFewPassesAreUnderWay(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, source, underWay := newStore(), testSource, make(map[ring.PartitionID]bool)
 		source.PassesMax = ShortPassesMax
 		s.change(300)

@@ -3,9 +3,9 @@ package feed
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -20,7 +20,7 @@ var failures = map[string]injectedFault{
 // only that request fails.
 func withEachStepFailing(t *testing.T, test func(b bench, fail func(*streamOf))) {
 	run := func(t *testing.T, decide func(step string) injectedFault) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			counts := make(map[string]int)
 			b := bench{t, newSmallStore()}
 			b.pageSize = 4

@@ -3,8 +3,8 @@ package feed
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -18,7 +18,7 @@ type bench struct {
 func onBench(t *testing.T, name string, test func(bench)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
-		bubble.Test(t, func(t *testing.T) { test(bench{t, newSmallStore()}) })
+		synctest.Test(t, func(t *testing.T) { test(bench{t, newSmallStore()}) })
 	})
 }
 

@@ -4,9 +4,9 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -27,7 +27,7 @@ func (s *store) regular(t *testing.T) *pollerOf {
 }
 
 func TestPollsOfATrickleAreFewAndReadOnlyWhatHasChanged(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		p := s.regular(t)
 		time.AfterFunc(10*time.Millisecond, func() { s.changeIn(3, 1) })
@@ -55,7 +55,7 @@ func TestPollsOfATrickleAreFewAndReadOnlyWhatHasChanged(t *testing.T) {
 
 func TestPollsAtSeveralMembersHandleEachChangeOnceAndSoon(t *testing.T) {
 	for seed := range uint64(20) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s, rng := newSmallStore(), rand.New(rand.NewPCG(seed, 0))
 			var members [3]*ChangeWaiter
 			for i := range members {
@@ -88,7 +88,7 @@ func TestPollsAtSeveralMembersHandleEachChangeOnceAndSoon(t *testing.T) {
 }
 
 func TestAPollGetsTheChangesAfterAPassThatAnotherMemberHasBegun(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		p := s.regular(t)
 		first := p.waits
@@ -103,7 +103,7 @@ func TestAPollGetsTheChangesAfterAPassThatAnotherMemberHasBegun(t *testing.T) {
 }
 
 func TestAPollThatDoesNotWaitNeedsNoMarks(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		p := s.regular(t)
 		s.locked(func() { s.written[3]++ })
@@ -114,7 +114,7 @@ func TestAPollThatDoesNotWaitNeedsNoMarks(t *testing.T) {
 }
 
 func TestPollsRenewTheirPositions(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		p := s.regular(t)
 		s.locked(func() { s.written[3]++ }) // its mark is lost
@@ -129,7 +129,7 @@ func TestPollsRenewTheirPositions(t *testing.T) {
 }
 
 func TestAMemberStopsWaitingForAReaderThatIsGone(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		p := s.poller(t, "a")
 		var l *link

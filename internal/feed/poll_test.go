@@ -6,11 +6,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -63,7 +63,7 @@ func (p *pollerOf) leave() {
 }
 
 func TestPollsHandleEachChangeOnceWhileAnswersAreLost(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		s.change(200)
 		p := s.poller(t, "a")
@@ -87,7 +87,7 @@ func TestPollsHandleEachChangeOnceWhileAnswersAreLost(t *testing.T) {
 }
 
 func TestAPollKeepsItsLeaseWhileItsBatchIsPrepared(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		s.change(10)
 		waiting, other := s.poller(t, "waiting"), s.poller(t, "other")
@@ -108,7 +108,7 @@ func TestAPollKeepsItsLeaseWhileItsBatchIsPrepared(t *testing.T) {
 func TestSlowPollersFinishABacklog(t *testing.T) {
 	// Readers that are too slow for their first batch repeat it. A hand-over repeats nothing.
 	for perChange, repeatsMax := range map[time.Duration]int{600 * time.Millisecond: 0, 5 * time.Second: 2 * 60} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			const changes = 8 * 100
 			s := newSmallStore()
 			s.change(100)
@@ -132,7 +132,7 @@ func TestSlowPollersFinishABacklog(t *testing.T) {
 }
 
 func TestPausesBetweenPollsDontShrinkBatches(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		s.change(1000)
 		p := s.poller(t, "a")
@@ -147,7 +147,7 @@ func TestPausesBetweenPollsDontShrinkBatches(t *testing.T) {
 }
 
 func TestBatchesGrowAgainForAReaderWithAFixedCostPerBatch(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		s.change(1000)
 		p := s.poller(t, "a")
@@ -167,7 +167,7 @@ func TestBatchesGrowAgainForAReaderWithAFixedCostPerBatch(t *testing.T) {
 }
 
 func TestBatchesOfLargeValuesFitTheReader(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		s.object = causal.Object{Siblings: []causal.Sibling{{Value: make([]byte, 30_000), ValueSize: 30_000}}}
 		s.change(1000)
@@ -198,7 +198,7 @@ func (p *pollerOf) lapse() PollResult {
 }
 
 func TestBatchesGrowAgainForAReaderThatPausesForMostOfItsLease(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		s.change(1000)
 		p := s.poller(t, "a")
@@ -215,7 +215,7 @@ func TestBatchesGrowAgainForAReaderThatPausesForMostOfItsLease(t *testing.T) {
 }
 
 func TestLapseAfterAShortBatchShrinksBatchesByOneStep(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		p := s.poller(t, "a")
 		p.catchUp()
@@ -255,7 +255,7 @@ func TestNeitherAFullPageNorASmallOneStarves(t *testing.T) {
 }
 
 func TestPollWaitsForAChange(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		p := s.poller(t, "a")
 		p.Wait = 20 * time.Second
@@ -270,7 +270,7 @@ func TestPollWaitsForAChange(t *testing.T) {
 }
 
 func TestPollsAndStreamsShareAGroup(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		p := s.poller(t, "a")
 		stream := s.follow(t, smallSource, "g", nil)
@@ -293,7 +293,7 @@ func TestPollsAndStreamsShareAGroup(t *testing.T) {
 }
 
 func TestPollsTakeOverFromDeadReaders(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		dead := s.poller(t, "dead")
 		stream := s.follow(t, smallSource, "g", nil)
@@ -307,7 +307,7 @@ func TestPollsTakeOverFromDeadReaders(t *testing.T) {
 }
 
 func TestOnlyTheLastPollOfAReaderGoesOn(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		first, second := s.poller(t, "a"), s.poller(t, "a")
 		first.Wait = 30 * time.Second
@@ -319,7 +319,7 @@ func TestOnlyTheLastPollOfAReaderGoesOn(t *testing.T) {
 }
 
 func TestReadersWithOneNameAreToldThatTheirReceiptsDontCount(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		s.change(1)
 		first, second := s.poller(t, "a"), s.poller(t, "a")
@@ -336,7 +336,7 @@ func TestReadersWithOneNameAreToldThatTheirReceiptsDontCount(t *testing.T) {
 
 func TestAPollThatLeavesChangesHasNotCaughtUp(t *testing.T) {
 	for name, burst := range map[string][]uint64{"more than a page": {100}, "more than a batch": {60, 60, 60, 60, 60, 60}} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newSmallStore()
 			p := s.poller(t, "a")
 			p.Wait = 20 * time.Second
@@ -353,7 +353,7 @@ func TestAPollThatLeavesChangesHasNotCaughtUp(t *testing.T) {
 
 // Each poll has time to load only a quarter of the positions, and finds changes in those partitions.
 func TestSlowPollsGetToAllPartitions(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		source := smallSource
 		source.Partitions = 4 * keyRequestsMax
 		s := newStoreFor(source)
@@ -381,7 +381,7 @@ func TestSlowPollsGetToAllPartitions(t *testing.T) {
 
 // A user who may only read must not make the cluster store bytes of its choice, or make a group skip changes to come.
 func TestAReceiptCantBeMadeWithoutTheClustersSecret(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		p := s.poller(t, "a")
 		p.handle()
@@ -393,7 +393,7 @@ func TestAReceiptCantBeMadeWithoutTheClustersSecret(t *testing.T) {
 }
 
 func TestPollsAreRefused(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSmallStore()
 		want := func(err error, kind replica.Kind, text string) {
 			t.Helper()

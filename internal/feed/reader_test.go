@@ -2,15 +2,15 @@ package feed
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
 func TestStuckReaderCostsABoundedNumberOfPages(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newStore()
 		s.change(10_000)
 		s.follow(t, testSource, "", func(r *streamOf) { r.perChange = time.Hour })
@@ -23,7 +23,7 @@ func TestStuckReaderCostsABoundedNumberOfPages(t *testing.T) {
 
 func TestFailingPartitionEndsTheStream(t *testing.T) {
 	for kind, after := range map[replica.Kind]time.Duration{replica.KindUnavailable: failingMax, replica.KindPrecondition: 0} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s, began := newStore(), time.Now()
 			s.change(100)
 			r := s.follow(t, testSource, "", func(r *streamOf) { r.failure = map[ring.PartitionID]error{5: replica.Errorf(kind, "no")} })
@@ -39,7 +39,7 @@ func TestFailingPartitionEndsTheStream(t *testing.T) {
 }
 
 func TestReadersJoinAndLeaveWithoutRepetitions(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newStore()
 		changeFor5s := func() {
 			for range 10 {
@@ -64,7 +64,7 @@ func TestReadersJoinAndLeaveWithoutRepetitions(t *testing.T) {
 }
 
 func TestReaderTakesOverFromOneWhoseMemberIsGone(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newStore()
 		first := s.follow(t, testSource, "g", nil)
 		s.change(1)
@@ -87,7 +87,7 @@ func TestReaderTakesOverFromOneWhoseMemberIsGone(t *testing.T) {
 
 // The new reader gets its share at once. But that share is too small, because it counts the dead reader.
 func TestReaderHasNotCaughtUpWhileADeadOneHoldsPartitions(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newStore()
 		dead, leaving := s.follow(t, testSource, "g", nil), s.follow(t, testSource, "g", nil)
 		time.Sleep(5 * heartbeatEvery)
@@ -111,7 +111,7 @@ func TestReaderHasNotCaughtUpWhileADeadOneHoldsPartitions(t *testing.T) {
 }
 
 func TestGroupGoesOnWhileOnePositionCannotBeRead(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newStore()
 		s.change(1)
 		first := s.follow(t, testSource, "g", nil)
@@ -143,7 +143,7 @@ func TestSlowReaderSharesAndStoresWithinARound(t *testing.T) {
 		s.change(64)
 		return s, s.follow(t, testSource, "g", func(r *streamOf) { r.perChange = time.Second })
 	}
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, _ := begin(t)
 		second := s.follow(t, testSource, "g", nil)
 		time.Sleep((readerPagesMax + 2) * 64 * time.Second)
@@ -151,7 +151,7 @@ func TestSlowReaderSharesAndStoresWithinARound(t *testing.T) {
 			t.Errorf("the second reader has handled %d changes", all)
 		}
 	})
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, slow := begin(t)
 		time.Sleep(10 * time.Minute)
 		slow.cut()
@@ -165,7 +165,7 @@ func TestSlowReaderSharesAndStoresWithinARound(t *testing.T) {
 
 func TestFirstReaderDecidesWhereAGroupBegins(t *testing.T) {
 	for firstFromNow, want := range map[bool]int{true: 64, false: 2 * 64} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s, source := newStore(), testSource
 			s.change(1)
 			source.FromNow = firstFromNow

@@ -22,7 +22,6 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/feed"
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -91,7 +90,7 @@ func noTime(int) time.Duration { return 0 }
 
 func TestGroupReaderHasFiveMinutesForEachBatch(t *testing.T) {
 	const handleWithin = 5 * time.Minute
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		fake := feed.NewFake()
 		feeds, _ := serveFeeds(t, fake)
 		fake.Change(1)
@@ -132,7 +131,7 @@ func TestBatchesFitTheSpeedOfTheReader(t *testing.T) {
 		"3 min for each change":    {0, 3 * time.Minute, 1, []int{1, 1, 1}},
 		"30 s for a batch, always": {30 * time.Second, 0, 80, []int{1, 4, 16, 64, 256}},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			fake := feed.NewFake()
 			feeds, _ := serveFeeds(t, fake)
 			fake.Change(c.changes)
@@ -155,7 +154,7 @@ func TestStreamsEndWithTheirFeed(t *testing.T) {
 		"shorter retention": {func(f feed.Fake, _ *api.Feeds) { f.SetFeed("t", replica.Feed{ID: 1, Retention: time.Hour}) }, codes.Unavailable},
 		"the member stops":  {func(_ feed.Fake, s *api.Feeds) { s.Close() }, codes.Unavailable},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			fake := feed.NewFake()
 			feeds, server := serveFeeds(t, fake)
 			alone, err := feeds.Changes(t.Context(), &ringdv1.ChangesRequest{BucketType: "t"})
@@ -190,7 +189,7 @@ func TestJoinIsChecked(t *testing.T) {
 		{BucketType: "t", Group: "g", Resumes: true}:               codes.FailedPrecondition,
 		{BucketType: "t", Group: "g", FromNow: true}:               codes.OK,
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			fake := feed.NewFake()
 			feeds, _ := serveFeeds(t, fake)
 			fake.Change(1)
@@ -205,7 +204,7 @@ func TestJoinIsChecked(t *testing.T) {
 }
 
 func TestReaderThatClosesItsSideLeavesWithItsPositions(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		fake := feed.NewFake()
 		feeds, _ := serveFeeds(t, fake)
 		for range 2 {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/feed/wake"
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -53,7 +52,7 @@ func (l *link) Send(r wake.Request, done func(replica.Message)) {
 }
 
 func TestIdleReadersShareOneRequest(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newStore()
 		l, waits := s.newMember()
 		var readers []*streamOf
@@ -100,7 +99,7 @@ func TestReaderGetsAChangeThatMakesNoMark(t *testing.T) {
 }
 
 func TestBackendThatCannotWaitIsPolledSlowly(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := &streamOf{store: newStore(), got: make(map[string]int)}
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
@@ -116,7 +115,7 @@ func TestBackendThatCannotWaitIsPolledSlowly(t *testing.T) {
 }
 
 func TestManyStuckReadersHoldLittleAndStopNobody(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newStore()
 		s.change(64)
 		_, waits := s.newMember()

@@ -8,6 +8,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -17,12 +18,11 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/site/pipe"
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/replica"
 )
 
 func TestSourceThatDialsSendsSeveralWindowsInARoundTrip(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const answers = 160
 		l := line{roundTrip: 200 * time.Millisecond, bytesPerSecond: 1 << 30}
 		took, _ := l.carry(t, answers)
@@ -34,7 +34,7 @@ func TestSourceThatDialsSendsSeveralWindowsInARoundTrip(t *testing.T) {
 
 func TestSlowLineNeverLooksSilent(t *testing.T) {
 	for _, rate := range []int{8 << 10, 128 << 10, 700 << 10, 1 << 20} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l := line{roundTrip: 200 * time.Millisecond, bytesPerSecond: rate}
 			if _, silence := l.carry(t, 24); silence > newsWithin {
 				t.Errorf("at %d bytes a second, nothing has arrived for %v", rate, silence)

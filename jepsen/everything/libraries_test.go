@@ -5,8 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"net/http"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/ringd/ringd/internal/testing/wait"
 )
@@ -17,7 +16,7 @@ type retryHeaders func() (first, second http.Header)
 
 // requestID is the retryHeaders of simple writes.
 func requestID() (first, second http.Header) {
-	id := uuid.Must(uuid.NewV7()).String()
+	id := uuid.NewV7().String()
 	return http.Header{"Ringd-Request-Id": {id}}, http.Header{"Ringd-Request-Id": {id}, "Ringd-Resent": {"true"}}
 }
 

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/storage"
 )
 
@@ -101,7 +101,7 @@ func TestCorruptBlobFile(t *testing.T) {
 		for finder, find := range finders {
 			for rewrites, lost := range c.lost {
 				t.Run(fmt.Sprint(name, " ", finder, rewrites), func(t *testing.T) {
-					bubble.Test(t, func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
 						s := newBlobStore(t, vfs.NewMem())
 						s.write(0, keys, 1, blobValueBytes)
 						s.shrink()
@@ -119,7 +119,7 @@ func TestCorruptBlobFile(t *testing.T) {
 }
 
 func TestRepairOfBlobFileKeepsNewerValues(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newBlobStore(t, vfs.NewMem())
 		s.write(0, 10, 1, blobValueBytes)
 		s.shrink()
@@ -132,7 +132,7 @@ func TestRepairOfBlobFileKeepsNewerValues(t *testing.T) {
 }
 
 func TestOutageOfTheDiskCostsNoBlobFile(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newBlobStore(t, vfs.NewMem())
 		s.write(0, 10, 1, blobValueBytes)
 		s.shrink()
@@ -158,7 +158,7 @@ func TestOutageOfTheDiskCostsNoBlobFile(t *testing.T) {
 func TestCorruptTableWithBlobReferences(t *testing.T) {
 	const keys = 60
 	for _, offset := range []int{20, 400, 800, -900, -700, -300, -10, 0} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newBlobStore(t, vfs.NewMem())
 			s.write(0, keys, 1, blobValueBytes)
 			for from := 0; from < keys; from += 10 {
@@ -195,7 +195,7 @@ func (s *blobStore) noteTables() {
 
 // The repair of a blob file finds a corrupt table, and the power fails at each step of both repairs.
 func TestCrashDuringRepairOfBlobFile(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewCrashableMem()
 		s := newBlobStore(t, disk)
 		s.write(0, 30, 1, blobValueBytes)
@@ -227,7 +227,7 @@ func TestDiskFailsDuringBlobRewrite(t *testing.T) {
 	for _, kind := range []errorfs.OpKind{errorfs.OpFileReadAt, errorfs.OpFileWrite} {
 		disk := vfs.NewCrashableMem()
 		var want map[int][]byte
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newBlobStore(t, disk)
 			s.write(0, 10, 1, blobValueBytes)
 			s.shrink()
@@ -253,7 +253,7 @@ func TestDiskFailsDuringBlobRewrite(t *testing.T) {
 		if !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := newBlobStore(t, disk.CrashClone(vfs.CrashCloneCfg{}))
 			s.want = want
 			s.shrink()

@@ -7,8 +7,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/ringd/ringd/internal/testing/bubble"
 )
 
 // stalledRewritesFS blocks the rewrites of blob files until resume is closed.
@@ -25,7 +23,7 @@ func (fs stalledRewritesFS) Create(name string, category vfs.DiskWriteCategory) 
 }
 
 func TestCompactionsCopyValuesOnlyAfterRewritesCatchUp(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const files = blobDepthMax + 20
 		fs := stalledRewritesFS{FS: vfs.NewMem(), resume: make(chan struct{})}
 		s := newBlobStore(t, fs)
@@ -71,7 +69,7 @@ func TestBusyCompactionsDoNotStarveRewrites(t *testing.T) {
 // valuesAfterOverwrites writes 10 keys, overwrites 5, and returns how many values the blob files
 // keep. The given numbers of compactions and of urgent calls of Reclaim never end.
 func valuesAfterOverwrites(t *testing.T, running, urgent int64) (stored uint64) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		must := func(err error) {
 			t.Helper()
 			if err != nil {

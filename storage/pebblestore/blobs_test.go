@@ -16,7 +16,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/storage"
 )
 
@@ -119,7 +118,7 @@ func (s *blobStore) check() (lost int) {
 }
 
 func TestBlobFilesAreCountedAndFreed(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const keys, live = 200, 200 * blobValueBytes * 11 / 12
 		s := newBlobStore(t, vfs.NewMem())
 		mustPut(t, s.Store, "d", strings.Repeat("a record stays in its table", 1000))
@@ -163,7 +162,7 @@ func TestBlobFilesAreCountedAndFreed(t *testing.T) {
 // Wherever the writing of a blob file fails, the flush is repeated, and leaves no file behind.
 func TestFailedWriteOfBlobFile(t *testing.T) {
 	for failing := range int64(6) {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var operations atomic.Int64
 			disk := vfs.NewCrashableMem()
 			s := newBlobStore(t, errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -185,7 +184,7 @@ func TestFailedWriteOfBlobFile(t *testing.T) {
 }
 
 func TestBlobRewritesLeaveRoom(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const reserve = 2 << 20
 		disk := newSmallDisk(t, 1<<30)
 		s := newBlobStore(t, disk)
@@ -234,7 +233,7 @@ func (f prefetchFile) Prefetch(_, _ int64) error {
 }
 
 func TestScanReadsAheadInEachBlobFile(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const files = 8
 		fs := &prefetchFS{FS: vfs.NewMem()}
 		s := newBlobStore(t, fs)
@@ -252,7 +251,7 @@ func TestScanReadsAheadInEachBlobFile(t *testing.T) {
 }
 
 func TestReadsFetchOnlyTheirValues(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var reads atomic.Int64
 		s := newBlobStore(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if isBlob(op.Path) && op.Kind == errorfs.OpFileReadAt {

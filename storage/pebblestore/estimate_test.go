@@ -2,14 +2,13 @@ package pebblestore
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/ringd/ringd/internal/testing/bubble"
 )
 
 func TestMeasureBytes(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newBlobStore(t, vfs.NewMem())
 		s.write(0, 2000, 2, blobValueBytes)
 		s.flush()

@@ -17,7 +17,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/storage"
 )
 
@@ -75,7 +74,7 @@ type twoFiles struct {
 func withTwoFiles(t *testing.T, name string, test func(*twoFiles)) {
 	for _, extension := range []string{".sst", ".blob"} {
 		t.Run(name+extension, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) { test(newTwoFiles(t, extension)) })
+			synctest.Test(t, func(t *testing.T) { test(newTwoFiles(t, extension)) })
 		})
 	}
 }
@@ -285,7 +284,7 @@ func TestSmallTableIsGivenUp(t *testing.T) {
 		func(b *storage.Batch) { b.DeleteRange([]byte("a"), []byte("b")) },
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := newBlobStore(t, vfs.NewMem())
 				_, err := s.Snapshot() // keeps compactions from dropping the deletions
 				s.must(err)
@@ -307,7 +306,7 @@ func TestSmallTableIsGivenUp(t *testing.T) {
 }
 
 func TestLostTableThatOnlyTheLogLists(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		mayFlush := make(chan struct{})
 		defer close(mayFlush)
 		s := newBlobStore(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {

@@ -5,13 +5,11 @@ import (
 	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/ringd/ringd/internal/testing/bubble"
 )
 
 func TestReclaimValues(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			const keys = 200
 			s := newBlobStore(t, vfs.NewMem())
 			reclaim := func() (hasWorked bool) {

@@ -1,7 +1,7 @@
 // The linters that "make lint" runs, pinned.
 module github.com/ringd/ringd/tools/lint
 
-go 1.26.8
+go 1.27.5
 
 tool (
 	honnef.co/go/tools/cmd/staticcheck

@@ -7,8 +7,8 @@ import (
 	"io"
 	"path"
 	"slices"
+	"uuid"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringd/ringd/internal/backup/backupfile"
@@ -65,7 +65,7 @@ func (v *Vault) allClusters(
 		return nil, err
 	}
 	for _, e := range entries {
-		if e.IsFolder && uuid.Validate(e.Name) == nil {
+		if e.IsFolder && isClusterID(e.Name) {
 			s, err := backupsOf(ctx, e.Name)
 			if err != nil {
 				return nil, err
@@ -308,3 +308,9 @@ func (s *ClusterBackups) readAll(ctx context.Context, m *Manifest, pace Throttle
 }
 
 func nameOf(m *Manifest) string { return fmt.Sprintf("backup %d", m.Number()) }
+
+// isClusterID reports whether name has the form of a cluster's id, which names the folder of its backups.
+func isClusterID(name string) bool {
+	_, err := uuid.Parse(name)
+	return err == nil
+}

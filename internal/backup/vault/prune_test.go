@@ -6,8 +6,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // chains makes a full backup and one of changes on each of so many days, and returns the last backup.
@@ -32,7 +31,7 @@ func TestRetention(t *testing.T) {
 	w := newWorld(t)
 	lost := w.cluster
 	w.chains(3)
-	w.cluster = uuid.NewString()
+	w.cluster = uuid.New().String()
 	newest := w.chains(5)
 	for _, c := range []struct {
 		keep time.Duration

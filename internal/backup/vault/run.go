@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/ringd/ringd/internal/backup/backingup"
@@ -177,7 +176,7 @@ func (r *backupAttempt) begin(ctx context.Context) (err error) {
 		return err
 	}
 	cluster := r.header.Cluster
-	if uuid.Validate(cluster) != nil {
+	if !isClusterID(cluster) {
 		return fmt.Errorf("the cluster's id %.40q is not a UUID, so it can't be the name of a backup folder", cluster)
 	}
 	s, err := r.vault.clusterBackups(ctx, cluster)

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
-
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/backup/objects"
@@ -140,7 +138,7 @@ func (v *Vault) dropUnused(
 }
 
 func (v *Vault) checkTask(t *Task) error {
-	isValid := uuid.Validate(t.Cluster) == nil && t.Run != "" && runOf(t.Run) == t.Run
+	isValid := isClusterID(t.Cluster) && t.Run != "" && runOf(t.Run) == t.Run
 	named := slices.Clone(t.Verify)
 	for _, r := range t.Pieces {
 		if r.FirstRound != nil {

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/ringd/ringd/internal/backup/objects"
 	"github.com/ringd/ringd/internal/base/yield"
 )
@@ -77,7 +75,7 @@ func IsAt(location string) bool {
 	}
 	entries, _ := os.ReadDir(location) // empty if location is a file or a pipe
 	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
-		return uuid.Validate(e.Name()) == nil && exists(filepath.Join(location, e.Name(), backupsFolder))
+		return isClusterID(e.Name()) && exists(filepath.Join(location, e.Name(), backupsFolder))
 	})
 }
 

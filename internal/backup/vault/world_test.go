@@ -13,8 +13,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/backup/backupfile"
@@ -59,7 +58,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T) *world {
-	w := &world{t: t, s3: s3test.Start(t), cluster: uuid.NewString(), had: make(map[string]map[uint32]string)}
+	w := &world{t: t, s3: s3test.Start(t), cluster: uuid.New().String(), had: make(map[string]map[uint32]string)}
 	w.config = Config{Location: w.s3.URL(s3test.Bucket, "v"), KeyFile: filepath.Join(t.TempDir(), "key"), Credentials: objects.Credentials{File: w.s3.CredentialsFile}}
 	w.addKey()
 	w.mu.values = make(map[uint32]string)

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/workpool"
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -42,7 +42,7 @@ func TestBucketsArePaged(t *testing.T) {
 		all = append(all, fmt.Sprintf("%06d", i))
 	}
 	for _, partitions := range []int{ring.PartitionsMin, 256, ring.PartitionsMax} {
-		bubble.Test(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			defer time.Sleep(time.Hour) // idle workers end
 			r, err := ring.New(ring.Config{Partitions: partitions, Replicas: 1})
 			if err != nil {

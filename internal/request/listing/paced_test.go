@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -14,7 +15,6 @@ import (
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/request/workpool"
-	"github.com/ringd/ringd/internal/testing/bubble"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -58,7 +58,7 @@ func (filledMember) ScanRange(context.Context, replica.MemberScan, replica.Optio
 
 // runLimited runs ten clients at a rate of one page a second. Each request gets its context from begin().
 func runLimited(t *testing.T, kind pacing.ScanKind, client func(t *testing.T, s *Service, begin func() context.Context)) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, err := ring.New(ring.Config{Partitions: partitions, Replicas: 1})
 		if err != nil {
 			t.Fatal(err)

@@ -239,7 +239,7 @@ var coreRows = []row{
 		folder: "cluster", clock: true,
 		why:     "cluster agrees on members, ring and bucket types; it knows neither the data nor the client's protocol, and its transport is handed to it",
 		within:  []string{"cluster/gossipwire", "cluster/internal/boltfile", "cluster/state", "cluster/account", "ring/...", "replica", "internal/datadir", "internal/base/clock", "internal/base/durable", "internal/base/event"},
-		outside: []string{memberlist, raft, raftBolt, bbolt, hclog, uuid},
+		outside: []string{memberlist, raft, raftBolt, bbolt, hclog},
 	},
 	{
 		folder: "cluster/internal/boltfile",

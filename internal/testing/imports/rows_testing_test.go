@@ -5,10 +5,6 @@ import "slices"
 // testingRows are the rows of the layer that finds faults.
 var testingRows = []row{
 	{
-		folder: "internal/testing/bubble",
-		why:    "the tests of any package may use bubble, so it can import none of them",
-	},
-	{
 		folder: "internal/testing/clustertest",
 		why:    "clustertest starts members as any program does",
 		within: []string{"devcluster", "internal/testing/wait"},
@@ -151,7 +147,7 @@ var testingRows = []row{
 	{
 		folder: "jepsen/everything",
 		why:    "everything uses ringd as programs do, and judges it from outside",
-		tests:  []string{"jepsen/everything/aging", "jepsen/internal/clockshift", "internal/testing/process", "internal/testing/released", "internal/format/position", "internal/format/resp", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf, uuid},
+		tests:  []string{"jepsen/everything/aging", "jepsen/internal/clockshift", "internal/testing/process", "internal/testing/released", "internal/format/position", "internal/format/resp", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf},
 	},
 	{
 		folder: "jepsen/everything/aging",

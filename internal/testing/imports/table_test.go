@@ -64,7 +64,6 @@ const (
 	raftBolt    = "github.com/hashicorp/raft-boltdb/v2"
 	sockaddr    = "github.com/hashicorp/go-sockaddr"
 	term        = "golang.org/x/term"
-	uuid        = "github.com/google/uuid"
 	xnet        = "golang.org/x/net"
 	xsync       = "golang.org/x/sync"
 	xrate       = "golang.org/x/time/rate"
@@ -79,6 +78,6 @@ const (
 var testOutside = []string{"go.uber.org/goleak", "pgregory.net/rapid"}
 
 // Folders that tests may import besides what their row allows, if it isn't pure.
-var testWithin = []string{"internal/testing/bubble", "internal/testing/clustertest", "internal/testing/kubemock", "internal/testing/leaktest", "internal/member", "internal/testing/proctest", "internal/testing/reference", "internal/testing/wait"}
+var testWithin = []string{"internal/testing/clustertest", "internal/testing/kubemock", "internal/testing/leaktest", "internal/member", "internal/testing/proctest", "internal/testing/reference", "internal/testing/wait"}
 
 var table = slices.Concat(coreRows, servingRows, testingRows)

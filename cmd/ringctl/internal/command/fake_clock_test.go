@@ -7,6 +7,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -16,7 +17,6 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/testing/bubble"
 )
 
 // withFakeClock calls test in a synctest bubble, with a copy of the session. The bubble's clock stands still while a member
@@ -30,7 +30,7 @@ func (s *session) withFakeClock(test func(*session)) {
 	sending.Go(func() { p.sendAll(s.t.Context()) })
 	defer sending.Wait()
 	defer close(p.requests)
-	bubble.Test(s.t, func(t *testing.T) {
+	synctest.Test(s.t, func(t *testing.T) {
 		inside := *s
 		inside.t = t
 		inside.dial = func(ctx context.Context, address string) (net.Conn, error) {

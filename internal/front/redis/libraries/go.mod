@@ -1,6 +1,6 @@
 module github.com/ringd/ringd/internal/front/redis/libraries
 
-go 1.26.8
+go 1.27.5
 
 require (
 	github.com/go-redis/redis_rate/v10 v10.0.1
@@ -16,7 +16,7 @@ require (
 	github.com/robfig/cron/v3 v3.0.1 // indirect
 	github.com/spf13/cast v1.10.0 // indirect
 	go.uber.org/atomic v1.12.0 // indirect
-	golang.org/x/sys v0.50.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
 	golang.org/x/time v0.16.0 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 )
