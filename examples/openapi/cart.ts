@@ -11,7 +11,7 @@ const path = { bucket: 'carts', key: 'ivan/2026 ü' };
 async function read(): Promise<{ values: string[]; context: string }> {
   const { data, error, response } = await getKey({ path, parseAs: 'text' });
   const context = response?.headers.get('ETag');
-  if (!context) throw new Error(JSON.stringify(error));
+  if (!response || !context) throw new Error(JSON.stringify(error));
   if (response.status === 404) return { values: [], context };
   if (response.status === 200) return { values: [String(data)], context };
   // The generated client takes every status above 299 for an error, and does not know the type of this one.

@@ -19,7 +19,7 @@ sdk-typescript:
 sdk-build: build sdk-typescript
 	$(GO) build -o .testbin/sdk-member ./sdk/conformance/testdata/member
 
-sdk-test: sdk-build ## the libraries for Python and TypeScript, and their packages (PYTHON, ARGS="-k NAME"); needs Node 20 and .ci/install
+sdk-test: sdk-build ## the libraries for Python and TypeScript, and their packages (PYTHON, ARGS="-k NAME"); needs Node 26 and .ci/install
 	cd sdk/typescript && npm run lint
 	$(SDK_PYTHON) -m unittest discover -s sdk/conformance -t sdk $(ARGS)
 
@@ -32,7 +32,7 @@ example-test: build sdk-typescript ## the examples of docs/languages.md, example
 	RINGD_PROGRAM=bin/ringd PYTHONPATH=sdk/python:examples/shop $(PYTHON) -B -m pytest -q -p no:cacheprovider -p ringd.pytest_plugin examples/shop/test/unit_test.py
 	cd examples/node && npm ci --ignore-scripts --no-audit --no-fund && npm test
 
-openapi-test: build ## generate a client from /v1/openapi.json, and use it; needs Node 20.19 and npm
+openapi-test: build ## generate a client from /v1/openapi.json, and use it; needs Node 26 and npm
 	cd examples/openapi && npm ci --ignore-scripts --no-audit --no-fund && npm test
 
 page-test: build ## the web page and a feed in a browser (SCREENSHOTS=DIR keeps pictures); needs Node, npm, Chromium and nginx
@@ -41,10 +41,10 @@ page-test: build ## the web page and a feed in a browser (SCREENSHOTS=DIR keeps 
 picture: build ## renew docs/page.png, the web page of a cluster with some traffic; needs Node, npm and Chromium
 	cd internal/monitor/web/browsertest && npm ci --ignore-scripts --no-audit --no-fund && node picture.js "$(CURDIR)/docs/page.png"
 
-redis-test: build ## real libraries through the Redis port; needs Node 20, npm, redis-tools and python3-django-redis
+redis-test: build ## real libraries through the Redis port; needs Node 26, npm, redis-tools and python3-django-redis
 	cd internal/front/redis/libraries && npm ci --ignore-scripts --no-audit --no-fund && GO=$(GO) ./run.sh
 
-queue-test: build ## five job queues while servers are killed (JOBS, QUEUES, STORES, ARGS=-kills=false); needs Node 20, npm, ruby-sidekiq, python3-celery, python3-rq and redis-server
+queue-test: build ## five job queues while servers are killed (JOBS, QUEUES, STORES, ARGS=-kills=false); needs Node 26, npm, ruby-sidekiq, python3-celery, python3-rq and redis-server
 	cd internal/front/redis/libraries && { npm ls >/dev/null 2>&1 || npm ci --ignore-scripts --no-audit --no-fund; }
 	cd internal/front/redis/libraries/queues && $(GO) test -vet=off -timeout 1h -jobs $(JOBS) -queues $(QUEUES) -stores $(STORES) $(ARGS)
 

@@ -63,13 +63,7 @@ function isRounded(number: Occurrence): boolean {
 }
 
 function byValue(numbers: Occurrence[]): Map<number, Occurrence[]> {
-  const groups = new Map<number, Occurrence[]>();
-  for (const number of numbers) {
-    const group = groups.get(Number(number.digits)) ?? [];
-    group.push(number);
-    groups.set(Number(number.digits), group);
-  }
-  return groups;
+  return Map.groupBy(numbers, ({ digits }) => Number(digits));
 }
 
 function numbersIn(text: string): Occurrence[] {

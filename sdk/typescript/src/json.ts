@@ -1,26 +1,16 @@
 // JSON in which no integer is rounded: those beyond Number.MAX_SAFE_INTEGER are bigints.
-// Node 20 lets neither a reviver see a number's digits nor a replacer write them, so they pass as marked strings.
-import { randomUUID } from 'node:crypto';
 
-const MARK = randomUUID();
-const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, 'g');
-const ESCAPE_QUOTE_OR_NUMBER = /\\.|"|-?\d[\d.eE+-]*/g;
 const KEPT_KINDS = ['Object', 'Array', 'String', 'Number', 'Boolean'];
 
 export function parseJson<T>(data: Buffer | string): T {
   const text = data.toString();
-  const rounded = JSON.parse(text); // first, so that no syntax error shows the mark
-  if (!/\d{16}/.test(text)) return rounded;
-  let isInString = false;
-  const marked = text.replace(ESCAPE_QUOTE_OR_NUMBER, (token) => {
-    if (token === '"') isInString = !isInString;
-    const isLarge = !isInString && /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token));
-    return isLarge ? `"${MARK}${token}"` : token;
-  });
-  if (marked.length === text.length) return rounded;
-  return JSON.parse(marked, (_, value) =>
-    typeof value === 'string' && value.startsWith(MARK) ? BigInt(value.slice(MARK.length)) : value,
-  );
+  // A reviver makes parsing several times slower, and an integer with fewer digits is safe.
+  return /\d{16}/.test(text) ? JSON.parse(text, reviveLargeInteger) : JSON.parse(text);
+}
+
+function reviveLargeInteger(_name: string, value: unknown, { source = '' }: { source?: string } = {}): unknown {
+  const isLarge = typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d+$/.test(source);
+  return isLarge ? BigInt(source) : value;
 }
 
 export function toJson(document: unknown): Buffer {
@@ -30,9 +20,9 @@ export function toJson(document: unknown): Buffer {
   const text = JSON.stringify(document, function (name, value) {
     const lost = describeLoss(this, name, value);
     if (lost) throw new TypeError(`JSON can't hold ${lost}${name && ` in the field ${name}`}`);
-    return typeof value === 'bigint' ? MARK + value : value;
+    return typeof value === 'bigint' ? JSON.rawJSON(String(value)) : value;
   });
-  return Buffer.from(text.replace(MARKED, '$1'));
+  return Buffer.from(text);
 }
 
 /** Names a value that JSON.stringify would drop, or write as {} or null. The value is the result of toJSON. */

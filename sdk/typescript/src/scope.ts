@@ -276,7 +276,7 @@ export class Scope<V> {
   /** Yields the items in a field of each page. Each page has its own timeout. */
   async *pages<T>(request: Request, field: 'items' | 'entries', limit = Infinity): AsyncGenerator<T, void> {
     let cursor: string | undefined;
-    for (let left = limit; left > 0; ) {
+    for (let left = limit; left > 0;) {
       const page: Page<T> = await this.#readPage(request, field, left, cursor);
       yield* page.items;
       cursor = page.cursor;

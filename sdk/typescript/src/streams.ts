@@ -32,9 +32,7 @@ export interface SubscribeOptions extends Pick<FeedOptions, 'signal'> {
 
 /** In a gap, messages may be missing. An ongoing one lasts until the next. */
 export type TopicEvent =
-  | { kind: 'subscribed' }
-  | { kind: 'message'; topic: Key; data: Buffer }
-  | { kind: 'gap'; reason: string; ongoing: boolean };
+  { kind: 'subscribed' } | { kind: 'message'; topic: Key; data: Buffer } | { kind: 'gap'; reason: string; ongoing: boolean };
 
 type ServerEvent = Record<'event' | 'id' | 'data', string>;
 
