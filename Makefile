@@ -28,7 +28,8 @@ SITE := site
 # In a git clone, the programs get their version even if GOFLAGS turns that off.
 STAMP = $(shell git rev-parse HEAD >/dev/null 2>&1 && echo -buildvcs=auto)
 
-BUF := $(GO) tool -modfile=tools/generate/go.mod buf
+# Building buf takes minutes the first time. BUF may name an installed one.
+BUF ?= $(GO) tool -modfile=tools/generate/go.mod buf
 # The folders that .proto files are named relative to (see buf.yaml).
 PROTO_ROOTS := $(wildcard api internal/peer internal/site/mirror)
 

@@ -55,7 +55,7 @@ func refuses(kind replica.Kind, field string) script {
 }
 
 var (
-	ofOtherCluster = refuses(replica.KindPrecondition, OtherCluster)
+	ofOtherCluster = refuses(replica.KindPrecondition, "cluster")
 	saysRemoved    = refuses(replica.KindPrecondition, "removed")
 	unavailable    = refuses(replica.KindUnavailable, "")
 	ledByM1        = map[ring.MemberID]string{memberID(1): roleLeader}

@@ -28,10 +28,8 @@ func TestResetCountsStayAway(t *testing.T) {
 		}
 		return sum.Value()
 	}
-	for live, want := range map[bool]int64{true: 1111, false: 111} {
-		if got := count(crdt.Incremented(stored, live, dot, increment(1).Value)); got != want {
-			t.Errorf("incremented with live=%v: got %d, want %d", live, got, want)
-		}
+	if got := count(crdt.Added(causal.Object{Siblings: stored}, 0, dot, increment(1).Value)); got != 1111 {
+		t.Errorf("incremented: got %d, want 1111", got)
 	}
 	if got := count(crdt.Removed(stored, read.Value)); got != 10 {
 		t.Errorf("removed: got %d, want only the concurrent 10", got)
@@ -93,8 +91,8 @@ func TestDamageIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, err := range map[string]error{
-		"incremented counter":     errorOf(crdt.Incremented(siblings, true, dot, increment(1).Value)),
-		"increment":               errorOf(crdt.Incremented(nil, true, dot, bad)),
+		"incremented counter":     errorOf(crdt.Added(causal.Object{Siblings: siblings}, 0, dot, increment(1).Value)),
+		"increment":               errorOf(crdt.Added(causal.Object{}, 0, dot, bad)),
 		"empty increment":         errorOf(crdt.DecodeDelta(nil)),
 		"overlong increment":      errorOf(crdt.DecodeDelta([]byte{0x82, 0})),
 		"removed counter":         errorOf(crdt.Removed(siblings, nil)),

@@ -43,15 +43,6 @@ type MoveConfig struct {
 	Leaves                  uint32
 	Whole                   bool
 	Sending                 Sending
-
-	// Transfers has no effect.
-	//
-	// Deprecated: The new owner gathers a move's messages, and bounds their memory itself.
-	Transfers int
-	// IsFast has no effect.
-	//
-	// Deprecated: The size of a move's messages does not depend on its speed.
-	IsFast bool
 }
 
 const (

@@ -90,11 +90,9 @@ type BucketType struct {
 	PR Count `json:"pr"`
 	PW Count `json:"pw"`
 	DW Count `json:"dw"`
-	// Strict disables sloppy quorums. Despite its name, which the stored format fixes, it does not make
-	// the bucket type linearizable.
-	//
-	// Deprecated: Use [BucketType.Sloppy] and [BucketType.SetSloppy]. For strict bucket types, see Linearizable.
-	Strict bool `json:"strict"`
+	// NoSloppy disables sloppy quorums. It is stored as "strict", but Linearizable is the field that makes
+	// a bucket type strict.
+	NoSloppy bool `json:"strict"`
 	// Time is the default timeout of requests.
 	Time time.Duration `json:"timeout"`
 	// Linearizable makes this a strict bucket type: a majority of the owners agrees on every state
@@ -202,10 +200,10 @@ func NewStrictBucketType(name string, n int) BucketType {
 
 // Sloppy reports whether requests use a sloppy quorum by default, in which fallbacks count toward R
 // and W.
-func (t BucketType) Sloppy() bool { return !t.Strict }
+func (t BucketType) Sloppy() bool { return !t.NoSloppy }
 
 // SetSloppy sets whether requests use a sloppy quorum by default.
-func (t *BucketType) SetSloppy(sloppy bool) { t.Strict = !sloppy }
+func (t *BucketType) SetSloppy(sloppy bool) { t.NoSloppy = !sloppy }
 
 // Holders returns the type's n as users write it: a number, or "all".
 func (t BucketType) Holders() string {

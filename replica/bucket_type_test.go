@@ -2,7 +2,6 @@ package replica
 
 import (
 	"encoding/json"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -98,20 +97,12 @@ func TestKeysOfParts(t *testing.T) {
 	}
 }
 
-// TestClasses checks that an actor carries the class of its bucket type, and that SeenFrom selects by it.
+// TestClasses checks that an actor carries the class of its bucket type.
 func TestClasses(t *testing.T) {
-	var seen causal.Vector
 	for i, b := range []BucketType{NewBucketType("t", 1), NewBucketType("t", 2), NewBucketType("t", 3), NewBucketTypeEverywhere("t", 3)} {
-		actor := NewActor(0x11ffeeddccbbaa99, b.Class())
+		actor := NewActor(0x11ffeeddccbbaa99, Classes{First: 3, Replicas: 3}.Of(b))
 		if actor != 0xffeeddccbbaa9901+causal.Actor(i) || ClassOf(actor) != i+1 || b.Holders() != []string{"1", "2", "3", "all"}[i] {
 			t.Errorf("n=%s: actor %x of class %d", b.Holders(), uint64(actor), ClassOf(actor))
-		}
-		seen = seen.With(causal.Dot{Actor: actor, Counter: 7})
-	}
-	before := slices.Clone(seen)
-	for class := 1; class <= 5; class++ {
-		if got := SeenFrom(seen, class); !slices.Equal(got, before[class-1:]) || !slices.Equal(seen, before) {
-			t.Errorf("SeenFrom(%v, %d) = %v, and left its argument as %v", before, class, got, seen)
 		}
 	}
 }

@@ -52,8 +52,8 @@ func TestResolve(t *testing.T) {
 func TestResolveSwitches(t *testing.T) {
 	for bits := range 16 {
 		b := NewBucketType("t", 3)
-		b.Strict, b.RepairBlocking, b.LastWriteWins, b.Everywhere = bits&1 != 0, bits&2 != 0, bits&4 != 0, bits&8 != 0
-		for sloppy, isSloppy := range map[Tri]bool{Default: !b.Strict, On: true, Off: false} {
+		b.NoSloppy, b.RepairBlocking, b.LastWriteWins, b.Everywhere = bits&1 != 0, bits&2 != 0, bits&4 != 0, bits&8 != 0
+		for sloppy, isSloppy := range map[Tri]bool{Default: !b.NoSloppy, On: true, Off: false} {
 			for blocking, isBlocking := range map[Tri]bool{Default: b.RepairBlocking, On: true, Off: false} {
 				options := Options{Sloppy: sloppy, RepairBlocking: blocking}
 				want := Quorums{

@@ -23,7 +23,7 @@ func TestStrictBucketTypeRefusesPropertiesWithoutEffect(t *testing.T) {
 		"dw":              func(t *replica.BucketType) { t.DW = replica.None },
 		"pr":              func(t *replica.BucketType) { t.PR = 1 },
 		"pw":              func(t *replica.BucketType) { t.PW = 3 },
-		"sloppy":          func(t *replica.BucketType) { t.Strict = false },
+		"sloppy":          func(t *replica.BucketType) { t.NoSloppy = false },
 		"repair_blocking": func(t *replica.BucketType) { t.RepairBlocking = true },
 		"n":               func(t *replica.BucketType) { t.Everywhere = true },
 		"last_write_wins": func(t *replica.BucketType) { t.LastWriteWins = true },

@@ -24,7 +24,6 @@ func updateTypes(types map[string]view.BucketType, e Installed) {
 			IsShared: t.IsShared(), HomeElsewhere: t.Sharing.HomeElsewhere,
 		}
 	}
-	updateDeprecated(types, e)
 }
 
 // installTypes adopts the bucket types of a newer cluster state.

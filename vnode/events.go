@@ -60,19 +60,6 @@ type Installed struct {
 	// those sites made before that time have arrived. This site's own writes from before that time have
 	// reached every site that could forward a conflicting write.
 	HeardUpTo map[string]time.Time
-
-	// Types maps each bucket type to its class, which groups the types with the same replica count.
-	//
-	// Deprecated: Use BucketTypes.
-	Types map[string]int
-	// Counters, Strict and LastWriteWins say which bucket types have these properties.
-	//
-	// Deprecated: Use BucketTypes.
-	Counters, Strict, LastWriteWins map[string]bool
-	// Feeds has the change feeds of the bucket types that have or had one.
-	//
-	// Deprecated: Use BucketTypes.
-	Feeds map[string]replica.Feed
 }
 
 // CacheLimits changes the fields of Config that have the same names.

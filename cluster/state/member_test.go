@@ -81,7 +81,7 @@ func TestMemberStatus(t *testing.T) {
 		out               string
 	}
 	for n, want := range map[byte]status{
-		1: {out: FieldRemoved}, 2: {stores: true, candidate: true}, 5: {}, 6: {out: FieldLeft}, 7: {out: FieldRemoved}, 8: {stores: true}, 9: {},
+		1: {out: "removed"}, 2: {stores: true, candidate: true}, 5: {}, 6: {out: "left"}, 7: {out: "removed"}, 8: {stores: true}, 9: {},
 	} {
 		id := memberID(n)
 		got := status{stores: s.Members[id].StoresForOthers(), candidate: slices.ContainsFunc(s.Candidates(), func(m ring.Member) bool { return m.ID == id })}

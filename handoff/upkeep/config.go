@@ -71,10 +71,6 @@ type Pages struct {
 	// SweepFailures is how many consecutive deletions of expired keys may fail before the rest of the
 	// partition is left for the next sweep.
 	SweepFailures int
-	// SweepDeletes has no effect.
-	//
-	// Deprecated: A sweep deletes all keys that had expired when it began.
-	SweepDeletes int
 }
 
 // DefaultConfig returns the configuration of a member in a real cluster. Self, Random and Sending are still

@@ -66,15 +66,6 @@ func heardUpTo(clusterState *state.State) (heard map[string]time.Time) {
 	return heard
 }
 
-// Classes returns the replication class (see replica.Classes) of each bucket type, by name.
-func Classes(clusterState *state.State) map[string]int {
-	classes := make(map[string]int, len(clusterState.BucketTypes))
-	for name, t := range clusterState.BucketTypes {
-		classes[name] = replica.ClassesOf(clusterState.Ring).Of(t)
-	}
-	return classes
-}
-
 // Holders maps each bucket type to the number of p's owners that hold it, for
 // handoff.VerifyConfig.Types. A type with n=all gets one more than there are owners, which signals
 // that non-owners hold copies too.

@@ -157,11 +157,4 @@ func TestInstalled(t *testing.T) {
 		Ring: s.Ring, Moves: map[ring.PartitionID]replica.Move{3: s.Moves[0], 4: s.Moves[2]}, Leaving: true, Sheds: true,
 		BucketTypes: s.BucketTypes, HintBytesMax: 1, OnceWindow: 2, OnceIDsMax: 3, OnceRecordsMax: 4,
 	})
-	old := Installed(s, self)
-	//lint:ignore SA1019 the deprecated function has to fill the deprecated fields
-	h.want("the deprecated maps", []any{old.Types, old.Counters, old.LastWriteWins}, []any{
-		map[string]int{"default": 3, "all": 4, "counters": 2, "sets": 3, "newest": 1},
-		map[string]bool{"counters": true},
-		map[string]bool{"newest": true},
-	})
 }

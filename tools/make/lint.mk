@@ -4,7 +4,10 @@
 LINT := $(GO) tool -modfile=tools/lint/go.mod
 
 # The modules with Go code besides this one.
-MODULES := bench deploy tools/compat internal/front/redis/libraries
+MODULES := bench deploy tools/lint internal/front/redis/libraries
+
+# The commit of the last release, whose programs and members have to work with this tree.
+RELEASED := 24cee29e
 
 .PHONY: lint-root lint-tags lint-python compat $(addprefix lint-,$(MODULES))
 
@@ -33,5 +36,8 @@ lint-python:
 	flake8 --config tools/lint/python.cfg $$(git ls-files '*.py')
 	mypy --config-file tools/lint/python.cfg $$(git ls-files '*.py')
 
-compat: ## check that the exported Go names and the protocol of the releases are kept (docs/packages.md)
-	cd tools/compat && $(GO) test . && $(GO) run . check ../..
+compat: ## check that the protocol and the Go packages of the last release are kept (docs/packages.md)
+	@git cat-file -e $(RELEASED) || { echo "this clone lacks the last release: git fetch --unshallow brings it"; exit 1; }
+	release=$$(mktemp -d) && trap 'rm -rf "$$release"' EXIT && git archive $(RELEASED) | tar -x -C "$$release" && \
+	$(BUF) breaking --against "$$release" && \
+	$(GO) run -C tools/lint ./compatible "$$release" "$(CURDIR)"

@@ -6,8 +6,9 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
-	"strings"
 	"testing"
+
+	"github.com/ringd/ringd/internal/testing/released"
 )
 
 // history has versions of the module from old to new.
@@ -79,13 +80,11 @@ func TestChartAndLibrariesHaveTheSameNumber(t *testing.T) {
 }
 
 func TestBaseIsNoEarlierRelease(t *testing.T) {
-	recorded, err := os.ReadDir(filepath.Join(repository, "tools/compat/releases"))
-	if err != nil {
-		t.Fatal(err)
+	last, ok := released.NumberOf(repository, released.Last)
+	if !ok {
+		t.Skip(released.ErrNoHistory)
 	}
-	for _, file := range recorded {
-		if release := strings.TrimSuffix(file.Name(), ".zip"); Base == release+".0" {
-			t.Errorf("%s has been released: raise Base to the next release", release)
-		}
+	if Base == last {
+		t.Errorf("%s has been released: raise Base to the next release", last)
 	}
 }

@@ -63,6 +63,7 @@ var coreRows = []row{
 	{
 		folder: "internal/base/version",
 		why:    "version is one string, for members and tools alike",
+		tests:  []string{"internal/testing/released"},
 	},
 	{
 		folder: "internal/base/schedule", clock: true,
