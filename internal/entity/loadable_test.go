@@ -64,7 +64,7 @@ func TestAStateThatCantBeLoadedIsNotStored(t *testing.T) {
 	refuses[any](t, json.Number("1e999"))
 	refuses(t, []writeOnly{1})
 	refuses(t, map[writeOnly]int{1: 1})
-	refuses(t, map[*time.Time]int{new(time.Time): 1})
+	refuses(t, map[*time.Time]int{nil: 1})
 	refuses(t, new(panicsWhenRead))
 	refuses(t, struct{ *diary }{&diary{Notes: []string{"a"}}})
 	var deep nested

@@ -124,6 +124,7 @@ func TestClientsKeepOutNoMember(t *testing.T) {
 // TestSilentConnectionsEnd: a connection that goes silent is closed, whatever was sent on it before.
 func TestSilentConnectionsEnd(t *testing.T) {
 	const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00"
+	const lingering = 500 * time.Millisecond // net/http waits so long before it closes a connection with an unread body
 	for name, c := range map[string]struct {
 		http  bool
 		says  string
@@ -135,7 +136,7 @@ func TestSilentConnectionsEnd(t *testing.T) {
 		"HTTP, nothing":             {true, "", 5 * time.Second},
 		"HTTP, half of a request":   {true, "GET /healthz HTTP/1.1\r\nHost:", 5 * time.Second},
 		"HTTP, no second request":   {true, "GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n", 2 * time.Minute},
-		"HTTP, half of a body":      {true, "GET /healthz HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\nx", httpWithin},
+		"HTTP, half of a body":      {true, "GET /healthz HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\nx", httpWithin + lingering},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
