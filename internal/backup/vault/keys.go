@@ -109,6 +109,7 @@ func readKeyFile(path string) ([]byte, error) {
 // AddKey generates a key, and prepends it to a key file. It creates the file if there is none.
 func AddKey(path string) error {
 	var text bytes.Buffer
+	//lint:ignore SA1019 members of 0.8 read only such keys, and the public half, which a quantum computer would attack, is never stored
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return err
