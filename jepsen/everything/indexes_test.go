@@ -9,6 +9,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/released"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // indexed checks that queries find the keys of a bucket, and none from before the bucket was dropped or its type deleted.
@@ -24,7 +25,7 @@ func (x indexed) store(ctx context.Context) error {
 	)
 }
 
-// renewType deletes the bucket type, and creates it again.
+// renewType deletes the bucket type, and creates it again with its grant, which has ended with it.
 func (x indexed) renewType(ctx context.Context) error {
 	name, admin := x.feature.bucketType, x.w.admin
 	described, err := admin.Admin().DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: name})
@@ -34,7 +35,11 @@ func (x indexed) renewType(ctx context.Context) error {
 	if err == nil {
 		_, err = admin.Admin().CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: described.BucketType})
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	grant := append([]string{"grant", "--to-role", appRole}, x.feature.grant()...)
+	return wait.Poll(ctx, askEvery, func() error { return x.w.release.ctl(x.w.Cluster).Run(ctx, grant...).Err })
 }
 
 func (x indexed) spoil(ctx context.Context) error {
