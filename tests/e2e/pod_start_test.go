@@ -20,7 +20,8 @@ func TestARemovedPodComesBack(t *testing.T) {
 	host, port, _ := net.SplitHostPort(k8s.Addr)
 	ca := proctest.NewCA(t)
 	pod := func(name string) *proctest.Process {
-		return proctest.New(t, name, t.TempDir(), proctest.TLS(ca),
+		// The pods share a certificate, as in docs/kubernetes.md. A removal would revoke one with a single name.
+		return proctest.New(t, name, t.TempDir(), proctest.TLS(ca), proctest.Args("--tls-dir", ca.MemberDir("ringd-*")),
 			proctest.Wrap("env", "KUBERNETES_SERVICE_HOST="+host, "KUBERNETES_SERVICE_PORT="+port),
 			proctest.Args("--kubernetes", "--kubernetes-account-dir", k8s.AccountDir))
 	}

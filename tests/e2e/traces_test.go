@@ -123,7 +123,7 @@ func TestSlowRequestSaysWhereItsTimeWent(t *testing.T) {
 	wait.For(t, "a write to all owners", func(ctx context.Context) error { return put(ctx, time.Second) })
 	paused.Signal(syscall.SIGSTOP)
 	defer paused.Signal(syscall.SIGCONT)
-	line := regexp.MustCompile(`msg="a request was slow" op=put took=\S+ .*bucket=b key="k\\n\\x1b\[2J" .*error=.* where="write at m0: \S+ \(queue \S+ vnode \S+ disk .*event=slow_request`)
+	line := regexp.MustCompile(`msg="a request was slow" op=put took=\S+ .*bucket=b key=#[0-9a-f]+ .*error=.* where="write at m0: \S+ \(queue \S+ vnode \S+ disk .*event=slow_request`)
 	wait.For(t, "a line about the slow write", func(ctx context.Context) error {
 		_ = put(ctx, time.Second)
 		for l := range strings.Lines(c.Members[0].Log()) {
