@@ -71,7 +71,8 @@ class Packages(unittest.TestCase):
         (self.cluster.folder / "example.mts").write_text(program)
         (self.cluster.folder / "example.cts").write_text(f"{imports}\n(async () => {{{body}}})();")
         tools = ROOT / "sdk/typescript/node_modules"
-        options = ["--strict", "--skipLibCheck", "--module", "node16", "--lib", "es2022", "--typeRoots", f"{tools}/@types"]
+        options = ["--strict", "--skipLibCheck", "--module", "node16", "--lib", "es2022"]
+        options += ["--types", "node", "--typeRoots", f"{tools}/@types"]
         self.execute(tools / ".bin/tsc", *options, "example.mts", "example.cts")
         self.execute(tools / ".bin/esbuild", "example.mts", "--bundle", "--platform=node", "--format=esm", "--outfile=bundle.mjs")
         for compiled in "example.mjs", "example.cjs", "bundle.mjs":
