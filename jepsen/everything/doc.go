@@ -8,15 +8,16 @@
 // A new feature is one row of features, in features_test.go. A new operation is one row of operations, in
 // operations_test.go.
 //
-// The subtests "upgrade under load" are in no table. They upgrade a cluster of an earlier release
-// while a client reads and writes all the time, and demand that no request fails. The subtests
-// "upgrade of sites" upgrade two linked sites one by one, and demand that writes go on travelling
-// both ways. In "rebuilds during an upgrade", a member of each release gets all its data from
-// members of the other.
+// Some subtests are in no table. "upgrade under load" upgrades a cluster of the last release member
+// by member and takes it back, while a client reads and writes all the time. No request may fail.
+// The subtests "sites of" upgrade two linked sites one by one, and demand that writes go on
+// travelling both ways. In "rebuilds during an upgrade", a member of each release gets all its data
+// from members of the other.
 //
-// TestEverything upgrades from the last release. TestOlderReleases, which needs the build tag
-// nightly, does so from the others. The operations with an earlier release build it from the git
-// history, and are skipped in a clone without that history.
+// The operations in stored_data_test.go open the directories and the backups of an earlier release.
+// TestEverything runs them for the last release, and TestOlderReleases, which needs the build tag
+// nightly, for all others. An earlier release is built from the git history, and its subtests are
+// skipped in a clone without that history.
 //
 // TestCompare needs that tag too. It gives two releases the same work of ordinary applications, and
 // compares what they count (see ../DESIGN.md). A new application is one row of applications, in

@@ -19,38 +19,18 @@ func TestMain(m *testing.M) { proctest.Main(m) }
 
 func TestEverything(t *testing.T) {
 	programs := build(t)
-	testUpgrades(t, programs, released.Last)
-	t.Run("downgrade with blob files", func(t *testing.T) {
-		t.Parallel()
-		downgradeWithBlobFiles(t, programs)
-	})
-	t.Run("downgrade with indexes", func(t *testing.T) {
-		t.Parallel()
-		downgradeWithIndexes(t, programs)
-	})
-	testOperations(t, programs, slices.Concat(operations, operationsFrom(released.Last)))
-}
-
-// testUpgrades begins the subtests that upgrade clusters of an earlier release while clients work.
-func testUpgrades(t *testing.T, programs programs, from string) {
 	run := func(name string, test func(*testing.T)) {
-		t.Run(name+", from "+from, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(t)
 		})
 	}
-	run("upgrade under load, TLS", func(t *testing.T) { upgradeUnderLoad(t, programs, from, true) })
-	if from == released.StrictKeys {
-		// This release has neither sites nor Redis keys.
-		run("upgrade under load", func(t *testing.T) { upgradeUnderLoad(t, programs, from, false) })
-		return
-	}
-	run("upgrade of sites, the dialling one first", func(t *testing.T) { upgradeSites(t, programs, from, true) })
-	run("upgrade of sites, the dialled one first", func(t *testing.T) { upgradeSites(t, programs, from, false) })
-	run("Redis transactions of two releases", func(t *testing.T) { killDuringMultis(t, programs, from) })
-	if !released.Before(from, released.Transactions) {
-		run("rebuilds during an upgrade", func(t *testing.T) { rebuildDuringUpgrade(t, programs, from) })
-	}
+	run("upgrade under load", func(t *testing.T) { upgradeUnderLoad(t, programs) })
+	run("Redis transactions of two releases", func(t *testing.T) { killDuringMultis(t, programs, released.Last) })
+	run("rebuilds during an upgrade", func(t *testing.T) { rebuildDuringUpgrade(t, programs, released.Last) })
+	testSitesFrom(t, programs, released.Last)
+	rolling := operation{name: "rolling upgrade", run: upgrade, beginsAt: released.Last}
+	testOperations(t, programs, slices.Concat(operations, []operation{rolling}, operationsFrom(released.Last)))
 }
 
 // testOperations begins a subtest for each operation, and logs the table of their results at the end.
@@ -69,6 +49,9 @@ func testOperations(t *testing.T, programs programs, operations []operation) {
 			op.run(w)
 			w.beginNewFeatures()
 			for i, err := range w.all(usage.check) {
+				if w.usages[i] == nil {
+					continue
+				}
 				cell := cmp.Or(w.places[i].remark, "ok")
 				if err != nil {
 					cell = "FAILED"

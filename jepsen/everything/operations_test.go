@@ -45,14 +45,6 @@ var operations = []operation{
 	{name: "revoked grant", run: revokeGrants},
 }
 
-// operationsFrom returns the operations that begin at an earlier release.
-func operationsFrom(commit string) []operation {
-	return []operation{
-		{name: "restore of a backup of " + commit, run: restoreLostCluster, beginsAt: commit},
-		{name: "rolling upgrade from " + commit, run: upgrade, beginsAt: commit},
-	}
-}
-
 // backUp returns a directory with a full backup and one of changes. The features are in use between the two and
 // afterwards, so the backup is older than the last fencing token and the last position of a feed.
 func (w *world) backUp() string {

@@ -73,6 +73,12 @@ func buildRelease(commit, into string) error {
 	if err != nil {
 		return err
 	}
+	if commit == released.Quorums { // it has no services, so its ringd stands in for shop
+		if err := goBuild(source, "-o", into, "./cmd/ringd", "./cmd/ringctl"); err != nil {
+			return err
+		}
+		return os.Rename(filepath.Join(into, "ringd"), filepath.Join(into, "shop"))
+	}
 	shop, err := filepath.Abs(filepath.Join(moduleRoot, shopPackage))
 	if err != nil {
 		return err
@@ -91,7 +97,12 @@ func buildRelease(commit, into string) error {
 	if err := os.WriteFile(overlayFile, overlay, 0o600); err != nil {
 		return err
 	}
-	cmd := exec.Command("go", "build", "-C", source, "-buildvcs=false", "-ldflags=-w", "-overlay", overlayFile, "-o", into, shopPackage, "./cmd/ringctl")
+	return goBuild(source, "-overlay", overlayFile, "-o", into, shopPackage, "./cmd/ringctl")
+}
+
+func goBuild(source string, args ...string) error {
+	cmd := exec.Command("go", "build", "-C", source, "-buildvcs=false", "-ldflags=-w")
+	cmd.Args = append(cmd.Args, args...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", cmd, err, out)
 	}

@@ -52,9 +52,21 @@ type upgradingSites struct {
 	round  int
 }
 
+// testSitesFrom begins the subtests that upgrade linked sites of an earlier release.
+func testSitesFrom(t *testing.T, programs programs, from string) {
+	t.Run("sites of "+from+", stopped, the dialling one first", func(t *testing.T) {
+		t.Parallel()
+		upgradeSites(t, programs, from, true, (*proctest.Process).Stop)
+	})
+	t.Run("sites of "+from+", killed, the dialled one first", func(t *testing.T) {
+		t.Parallel()
+		upgradeSites(t, programs, from, false, (*proctest.Process).Kill)
+	})
+}
+
 // upgradeSites upgrades two linked sites of an earlier release one after the other. At each stage, all kinds of types travel in
 // both directions, whether they were linked before or are linked then.
-func upgradeSites(t *testing.T, programs programs, from string, isDiallerFirst bool) {
+func upgradeSites(t *testing.T, programs programs, from string, isDiallerFirst bool, end func(*proctest.Process)) {
 	last := programs.of(t, from)
 	start := func(name string, partitions int) *upgradingSite {
 		c := proctest.StartPartitioned(t, 1, partitions, proctest.Program(last.program("shop")), proctest.Host(proctest.RandomHost()), proctest.Args("--memory", "512MiB"))
@@ -72,7 +84,7 @@ func upgradeSites(t *testing.T, programs programs, from string, isDiallerFirst b
 	u.write(order...)
 	u.check("before the upgrade")
 	for i, s := range order {
-		s.Members[0].Stop()
+		end(s.Members[0])
 		u.write(order[1-i])
 		s.release = programs.present
 		startAs(s.Members[0], s.release.program("shop"))

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -32,15 +31,12 @@ const (
 	writesOfStage = 15
 )
 
-// upgradeUnderLoad upgrades three members of an earlier release and takes them back, as docs/upgrading.md says. One client
+// upgradeUnderLoad upgrades three members of the last release and takes them back, as docs/upgrading.md says. One client
 // reads and writes all the time. No request may fail, and no acknowledged write may be lost.
-func upgradeUnderLoad(t *testing.T, programs programs, from string, withTLS bool) {
-	last, present := programs.of(t, from).program("shop"), programs.present.program("shop")
-	options := []proctest.Option{proctest.Program(last), proctest.Host(proctest.RandomHost()), proctest.Args("--memory", "512MiB")}
-	if withTLS {
-		options = append(options, proctest.TLS(proctest.NewCA(t)))
-	}
-	c := proctest.StartPartitioned(t, 3, 8, options...)
+func upgradeUnderLoad(t *testing.T, programs programs) {
+	last, present := programs.of(t, released.Last).program("shop"), programs.present.program("shop")
+	c := proctest.StartPartitioned(t, 3, 8,
+		proctest.Program(last), proctest.Host(proctest.RandomHost()), proctest.Args("--memory", "512MiB"), proctest.TLS(proctest.NewCA(t)))
 	load := beginLoad(t, c)
 	load.goesOn(t, "before the upgrade")
 	replace := func(m *proctest.Process, program string) {
@@ -65,12 +61,8 @@ func upgradeUnderLoad(t *testing.T, programs programs, from string, withTLS bool
 	load.stop()
 	load.checkAll(t, "after the upgrade")
 	load.start(t)
-	if from == released.StrictKeys {
-		goBackToDenseTrees(t, last, present, c, load)
-	} else {
-		for _, m := range c.Members {
-			replace(m, last)
-		}
+	for _, m := range c.Members {
+		replace(m, last)
 	}
 	load.stop()
 	// The check fails if it finds an entry missing.
@@ -81,23 +73,6 @@ func upgradeUnderLoad(t *testing.T, programs programs, from string, withTLS bool
 		writes, slowest = writes+w.writes.Load(), max(slowest, w.slowest)
 	}
 	t.Logf("%d writes; the slowest read and write took %v together", writes, slowest)
-}
-
-// goBackToDenseTrees takes an upgraded cluster back to released.StrictKeys, member by member, as docs/upgrading-reference.md says.
-func goBackToDenseTrees(t *testing.T, last, present string, c *proctest.Cluster, load *steadyLoad) {
-	for _, m := range c.Members {
-		m.Stop()
-		m.Program = last
-		if said := m.StartRefused(); !strings.Contains(said, "identity.json has format 2") {
-			t.Fatalf("the older release says on a store with sparse trees:\n%s", said)
-		}
-		startAs(m, present, "--wire-max", "6")
-		c.WaitServing()
-		m.Stop()
-		startAs(m, last)
-		c.WaitServing()
-		load.goesOn(t, "after "+m.Name+" has gone back")
-	}
 }
 
 // startAs starts a stopped member with this program, at the ports that it had.

@@ -1,6 +1,7 @@
 package everything
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -85,6 +86,28 @@ func (l lastWrite) check(ctx context.Context) error {
 	_, lost := l.has(ctx, kept, "page 1")
 	_, stale := l.has(ctx, used, next)
 	return errors.Join(lost, stale)
+}
+
+// largeValues checks a value that the store keeps in a blob file.
+type largeValues struct {
+	values
+	picture []byte
+}
+
+func useLargeValues(p *place) usage {
+	picture := make([]byte, 30<<10)
+	rand.Read(picture)
+	return largeValues{values{p}, picture}
+}
+
+func (l largeValues) store(ctx context.Context) error { return l.put(ctx, kept, string(l.picture)) }
+
+func (l largeValues) check(ctx context.Context) error {
+	o, err := l.bucket().Get(ctx, kept)
+	if err != nil {
+		return err
+	}
+	return same("the value is whole", len(o.Siblings) == 1 && bytes.Equal(o.Siblings[0].Value, l.picture), true)
 }
 
 // expiry checks that values live until their time, and no longer.

@@ -25,7 +25,7 @@ const (
 	password = "correct horse"
 )
 
-// world is a cluster with TLS and accounts, and the features that are in use on it. An operation may replace the cluster.
+// world is a cluster, and the features that are in use on it. An operation may replace the cluster.
 type world struct {
 	t *testing.T
 	*proctest.Cluster
@@ -56,10 +56,15 @@ func newWorld(t *testing.T, programs programs, beginsAt string) *world {
 		w.release = programs.of(t, beginsAt)
 	}
 	w.startCluster(3, 8)
-	w.createAccounts()
+	if w.isSecured() {
+		w.createAccounts()
+	}
 	w.setUpFeatures()
 	return w
 }
+
+// isSecured reports whether the cluster has TLS and accounts. Only release 0.1 lacks them.
+func (w *world) isSecured() bool { return w.beganAt != released.Quorums }
 
 // setUpFeatures begins the use of all features that the cluster's first release has.
 func (w *world) setUpFeatures() {
@@ -98,7 +103,9 @@ func (w *world) newPlace(f feature) *place {
 	if f.create != "" {
 		w.agree(append([]string{"bucket-type", "create", f.bucketType}, strings.Fields(f.create)...)...)
 	}
-	w.allow(f)
+	if w.isSecured() {
+		w.allow(f)
+	}
 	return &place{w: w, feature: f}
 }
 
@@ -110,8 +117,11 @@ func (w *world) allow(f feature) {
 	}
 }
 
-// beginNewFeatures sets up the features that the first release has lacked, and stores their data.
+// beginNewFeatures sets up the features that the first release has lacked, and stores their data. They need accounts.
 func (w *world) beginNewFeatures() {
+	if !w.isSecured() {
+		return
+	}
 	for i := range features {
 		if w.usages[i] == nil {
 			w.setUp(i)
@@ -128,7 +138,7 @@ func (w *world) beganBefore(commit string) bool {
 
 // hasMemberBefore reports whether a member still runs a release that is older than the given one.
 func (w *world) hasMemberBefore(commit string) bool {
-	isOld := func(m *proctest.Process) bool { return m.Program != w.present.program("shop") }
+	isOld := func(m *proctest.Process) bool { return m.Program != w.present.program("shop") || !m.Running() }
 	return w.beganBefore(commit) && slices.ContainsFunc(w.Members, isOld)
 }
 
@@ -145,7 +155,10 @@ func (w *world) startCluster(members, partitions int, flags ...string) {
 	for range members {
 		w.newMember()
 	}
-	w.Bootstrap(partitions, append(flags, "--admin-password-file", w.passwordFile)...)
+	if w.isSecured() {
+		flags = append(flags, "--admin-password-file", w.passwordFile)
+	}
+	w.Bootstrap(partitions, flags...)
 }
 
 // newMember adds a member with a clock of its own, and does not start it.
@@ -155,8 +168,11 @@ func (w *world) newMember() *proctest.Process {
 	w.must(err)
 	w.t.Cleanup(func() { _ = clock.Close() })
 	w.clocks[name] = clock
-	m := proctest.New(w.t, name, filepath.Join(dir, "data"),
-		proctest.Program(w.release.program("shop")), proctest.Wrap(clock.Wrap()...), proctest.TLS(w.ca), proctest.Args("--memory", "512MiB"))
+	options := []proctest.Option{proctest.Program(w.release.program("shop")), proctest.Wrap(clock.Wrap()...)}
+	if w.isSecured() {
+		options = append(options, proctest.TLS(w.ca), proctest.Args("--memory", "512MiB"))
+	}
+	m := proctest.New(w.t, name, filepath.Join(dir, "data"), options...)
 	w.Members = append(w.Members, m)
 	return m
 }
@@ -166,7 +182,9 @@ func (w *world) connect() {
 	w.t.Helper()
 	for user, c := range map[string]**client.Client{"admin": &w.admin, appUser: &w.app} {
 		config := client.DefaultConfig()
-		config.TLSDir = w.ca.ClientDir(user)
+		if w.isSecured() {
+			config.TLSDir = w.ca.ClientDir(user)
+		}
 		config.Timeout = proctest.Within // it limits the pages of ranges and queries, whatever their deadline
 		wait.For(w.t, user+" to log in", func(ctx context.Context) error {
 			connected, err := client.DialConfig(ctx, config, w.Addrs()...)

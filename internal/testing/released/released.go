@@ -13,6 +13,7 @@ import (
 
 // The commits that clusters are upgraded from. Each is named after a feature that it has brought.
 const (
+	Quorums      = "eac9cf4"  // release 0.1
 	StrictKeys   = "d95d358"  // release 0.2
 	Sites        = "92bc24a0" // release 0.3
 	Transactions = "14962550" // release 0.4
@@ -26,15 +27,12 @@ const (
 )
 
 // All has these commits, from the oldest to the newest.
-var All = []string{StrictKeys, Sites, Transactions, BlobFiles, Quotas, Snapshots, Audits}
-
-// first is the commit of release 0.1.
-const first = "eac9cf4"
+var All = []string{Quorums, StrictKeys, Sites, Transactions, BlobFiles, Quotas, Snapshots, Audits}
 
 // NumberOf returns the number of the first release that contains a commit, such as "0.6.0". It
 // returns false if no release does. The argument clone is a directory of the clone.
 func NumberOf(clone, commit string) (string, bool) {
-	for i, release := range append([]string{first}, All...) {
+	for i, release := range All {
 		if exec.Command("git", "-C", clone, "merge-base", "--is-ancestor", commit, release).Run() == nil {
 			return fmt.Sprintf("0.%d.0", i+1), true
 		}
