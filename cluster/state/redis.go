@@ -8,9 +8,6 @@ const RedisType = replica.RedisType
 
 // CheckRedis returns an error if the cluster can't keep the data of Redis' clients. RedisType need not exist yet.
 func (s *State) CheckRedis() error {
-	if err := s.checkAllHave(CapabilityRedis, "that lacks Redis' commands"); err != nil {
-		return err
-	}
 	if t, exists := s.BucketTypes[RedisType]; exists && (!t.Linearizable || t.Separator != "") {
 		return replica.Errorf(replica.KindPrecondition,
 			"Redis' commands need the name %q for a strict bucket type without a separator, and the cluster has another type of that name: move its keys, and delete it", RedisType)

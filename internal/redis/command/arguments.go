@@ -62,9 +62,6 @@ func (c *call) database(i int) int {
 		c.fail(ErrDatabase)
 		return c.DB
 	}
-	if db >= FirstWithOneTag {
-		c.checkCapabilities(CapabilityQueues)
-	}
 	return int(db)
 }
 

@@ -85,7 +85,7 @@ func blocking(name string, arity int, keys KeyPositions, wait func(*call) Blocki
 	return writes(name, arity, keys, func(c *call) resp.Reply {
 		wait(c) // checks the arguments
 		return take(c)
-	}).requires(CapabilityQueues).waits(wait)
+	}).waits(wait)
 }
 
 func (r *Spec) waits(wait func(*call) BlockingRequest) *Spec {

@@ -30,7 +30,6 @@ type commandFunc func(c *call) resp.Reply
 func (c *call) run(f commandFunc) (_ resp.Reply, err error) {
 	defer paged.Catch(&err)
 	c.checkRights(c.DB)
-	c.checkCapabilities(c.row.Capabilities)
 	if c.failed() {
 		return resp.Reply{}, c.err
 	}
@@ -117,7 +116,7 @@ func (c *call) put(key Key, entry Entry) {
 		entry = Entry{}
 	}
 	old := c.entry(key)
-	if c.HasPages && entry.exists() && (!old.exists() || entry.Value.Size() > old.Value.Size()) {
+	if entry.exists() && (!old.exists() || entry.Value.Size() > old.Value.Size()) {
 		c.checkSize(key, entry.Value)
 	}
 	if old.exists() || entry.exists() {

@@ -125,11 +125,11 @@ func TestShortRequestsCannotTakeMuch(t *testing.T) {
 	for i := range 3000 {
 		run(t, x, fmt.Sprint("SADD set ", i))
 	}
-	talk(t, x, `SETRANGE k 1048575 x => :1048576
+	talk(t, x, `SETRANGE k 16777215 x => :16777216
 		APPEND k x => -ERR string exceeds
 		SETRANGE k 9223372036854775807 x => -ERR string exceeds
-		SETBIT k 8388608 1 => -ERR string exceeds
-		BITFIELD k SET u2 8388607 1 => -ERR string exceeds
+		SETBIT k 134217728 1 => -ERR string exceeds
+		BITFIELD k SET u2 134217727 1 => -ERR string exceeds
 		LCS k k => -ERR String too long
 		INCRBYFLOAT n 1e2000000000 => -ERR value is not a valid float
 		SRANDMEMBER set -9000000000 => -ERR the reply is too large:

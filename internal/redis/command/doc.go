@@ -10,7 +10,6 @@
 // [OwnRefusal], which aborts all commands of the execution.
 //
 // To add a command, add a row to table.go, a function to the file for its data type, and a line to
-// the grammar in tests/integration/differential, which compares ringd with a real Redis. The row
-// must require [Capabilities] that earlier releases lack, so that the command is never forwarded to
-// a member that can't execute it.
+// the grammar in tests/integration/differential, which compares ringd with a real Redis. A member
+// of the previous release doesn't know the command, so it must not be forwarded there during an upgrade.
 package command

@@ -46,15 +46,9 @@ type Execution struct {
 	// [Refusal], that is the reply; any other error aborts the execution. If List is nil, these
 	// commands are refused.
 	List func(args []string) (resp.Reply, error)
-	// BytesMax lets commands refuse an oversized value before building it. The Keyspace enforces the
-	// exact limit. Zero means 64 MiB.
+	// BytesMax limits key names and the elements of collections. A string may have that many bytes, or
+	// StringBytesMax if that is more. Zero means 64 MiB.
 	BytesMax int
-	// HasPages is set if the Keyspace can split large values into separately stored pages. BytesMax
-	// then limits only key names and individual elements.
-	HasPages bool
-	// CheckCapabilities returns an error if a member lacks one of the capabilities that a command
-	// needs. If it is nil, all commands are allowed.
-	CheckCapabilities func(needed Capabilities) error
 
 	// Messages collects the pub/sub messages that the commands have published. The caller sends them
 	// once the changes are stored.

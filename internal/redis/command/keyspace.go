@@ -8,7 +8,7 @@ import (
 )
 
 // FirstWithOneTag is the lowest database number in which all keys are stored together, as if they
-// shared one hash tag. Release 0.3 supports only the databases below it.
+// shared one hash tag.
 const FirstWithOneTag = redisdb.FirstWithOneTag
 
 // A Key is a name in a database.

@@ -18,12 +18,6 @@ const (
 // ErrTimeUp aborts an execution whose IsTimeUp has returned true.
 var ErrTimeUp = errors.New("executing commands: time limit exceeded")
 
-// TooLarge returns the error for a write that would grow a key beyond bytesMax. That limit applies
-// until all members support splitting large values into pages.
-func TooLarge(bytesMax int) OwnRefusal {
-	return OwnRefusal(fmt.Sprintf("ERR a key, or all keys with the same {tag} together, would have more than %d bytes (value_bytes_max), which is the limit until all members are upgraded", bytesMax))
-}
-
 const (
 	// StringBytesMax is the maximum length of a string value, unless the setting value_bytes_max is
 	// higher. Even a member with the minimum memory can load a string of this length whole.
@@ -36,15 +30,9 @@ const (
 const stringTooLong = "ERR string exceeds maximum allowed size (%d bytes)"
 
 // stringBytesMax returns the length of the longest string that the command may make.
-func (c *call) stringBytesMax() int {
-	if c.HasPages {
-		return max(c.BytesMax, StringBytesMax)
-	}
-	return cmp.Or(c.BytesMax, defaultBytesMax)
-}
+func (c *call) stringBytesMax() int { return max(cmp.Or(c.BytesMax, defaultBytesMax), StringBytesMax) }
 
-// checkSize fails the call if giving key the value v would exceed a size limit. It applies when
-// values can be stored in pages.
+// checkSize fails the call if giving key the value v would exceed a size limit.
 func (c *call) checkSize(key Key, v value.Value) {
 	most, isString := cmp.Or(c.BytesMax, defaultBytesMax), v.Type() == value.TypeString
 	switch {

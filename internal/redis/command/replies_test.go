@@ -13,7 +13,7 @@ import (
 func TestRepliesAreRefusedWhileTheyAreBuilt(t *testing.T) {
 	const room, elements = 100 << 10, 300
 	x, keys, long := newExecution(), newPagedKeyspace(t), strings.Repeat("x", 10<<10)
-	x.Keyspace, x.HasPages = keys, true
+	x.Keyspace = keys
 	run(t, x, "SET text "+strings.Repeat(long, 110))
 	run(t, x, "APPEND text x")
 	var members, pairs strings.Builder
@@ -62,7 +62,7 @@ func TestReadersGetABacklogInParts(t *testing.T) {
 
 func TestConsumersDrainAFullStream(t *testing.T) {
 	x, keys, key := newExecution(), newPagedKeyspace(t), Key{Name: "s"}
-	x.Keyspace, x.HasPages = keys, true
+	x.Keyspace = keys
 	run(t, x, "XADD s 1 f "+strings.Repeat("x", 1<<20))
 	keys.store()
 	// The stored form is rewritten so that it names the page of the one entry thousands of times.

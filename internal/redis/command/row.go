@@ -21,8 +21,6 @@ type Spec struct {
 	// Rights are the permissions required to run the command. Commands called by a script are checked
 	// individually as well.
 	Rights Rights
-	// Capabilities are the features that all members must have before the command is allowed.
-	Capabilities Capabilities
 	KeyPositions
 
 	function    commandFunc

@@ -32,13 +32,13 @@ var table = []struct {
 		reads("substr", 4, oneKey, getRange),
 	}},
 	{"bits", []*Spec{
-		reads("bitcount", -2, oneKey, bitCount).requires(CapabilityQueues),
-		writes("bitfield", -2, oneKey, bitField).requires(CapabilityQueues),
-		reads("bitfield_ro", -2, oneKey, bitField).requires(CapabilityQueues),
-		writes("bitop", -4, wordAndKeys, bitOp).requires(CapabilityQueues),
-		reads("bitpos", -3, oneKey, bitPos).requires(CapabilityQueues),
-		reads("getbit", 3, oneKey, getBit).requires(CapabilityQueues),
-		writes("setbit", 4, oneKey, setBit).requires(CapabilityQueues),
+		reads("bitcount", -2, oneKey, bitCount),
+		writes("bitfield", -2, oneKey, bitField),
+		reads("bitfield_ro", -2, oneKey, bitField),
+		writes("bitop", -4, wordAndKeys, bitOp),
+		reads("bitpos", -3, oneKey, bitPos),
+		reads("getbit", 3, oneKey, getBit),
+		writes("setbit", 4, oneKey, setBit),
 	}},
 	{"hashes", []*Spec{
 		writes("hdel", -3, oneKey, removeNamed[value.Hash]),
@@ -141,27 +141,27 @@ var table = []struct {
 		writes("zunionstore", -4, targetAndCountedKeys, zcombineStore(union)),
 	}},
 	{"streams", []*Spec{
-		writes("xack", -4, oneKey, xack).requires(CapabilityQueues),
-		writes("xadd", -5, oneKey, xadd).with(Ordered).requires(CapabilityQueues),
-		writes("xautoclaim", -6, oneKey, xautoClaim).requires(CapabilityQueues),
-		writes("xclaim", -6, oneKey, xclaim).requires(CapabilityQueues),
-		writes("xdel", -3, oneKey, xdel).requires(CapabilityQueues),
-		writes("xgroup", -2, subcommandAndKey, runSubcommand).having(xgroupCommands).requires(CapabilityQueues),
-		reads("xinfo", -2, subcommandAndKey, runSubcommand).having(xinfoCommands).requires(CapabilityQueues),
-		reads("xlen", 2, oneKey, length[value.Stream]).requires(CapabilityQueues),
-		reads("xpending", -3, oneKey, xpending).requires(CapabilityQueues),
-		reads("xrange", -4, oneKey, xrange(front)).requires(CapabilityQueues),
-		reads("xread", -4, streamsAndIDs, xread).requires(CapabilityQueues).waits(waitForEntries),
-		writes("xreadgroup", -7, streamsAndIDs, xread).requires(CapabilityQueues).waits(waitForEntries),
-		reads("xrevrange", -4, oneKey, xrange(back)).requires(CapabilityQueues),
-		writes("xsetid", -3, oneKey, xsetID).requires(CapabilityQueues),
-		writes("xtrim", -4, oneKey, xtrim).requires(CapabilityQueues),
+		writes("xack", -4, oneKey, xack),
+		writes("xadd", -5, oneKey, xadd).with(Ordered),
+		writes("xautoclaim", -6, oneKey, xautoClaim),
+		writes("xclaim", -6, oneKey, xclaim),
+		writes("xdel", -3, oneKey, xdel),
+		writes("xgroup", -2, subcommandAndKey, runSubcommand).having(xgroupCommands),
+		reads("xinfo", -2, subcommandAndKey, runSubcommand).having(xinfoCommands),
+		reads("xlen", 2, oneKey, length[value.Stream]),
+		reads("xpending", -3, oneKey, xpending),
+		reads("xrange", -4, oneKey, xrange(front)),
+		reads("xread", -4, streamsAndIDs, xread).waits(waitForEntries),
+		writes("xreadgroup", -7, streamsAndIDs, xread).waits(waitForEntries),
+		reads("xrevrange", -4, oneKey, xrange(back)),
+		writes("xsetid", -3, oneKey, xsetID),
+		writes("xtrim", -4, oneKey, xtrim),
 	}},
 	{"keys", []*Spec{
 		writes("copy", -3, twoKeys, copyKey),
 		writes("del", -2, allKeys, del),
 		reads("exists", -2, allKeys, exists),
-		reads("memory", -2, subcommandAndKey, runSubcommand).having(memoryCommands).requires(CapabilityQueues),
+		reads("memory", -2, subcommandAndKey, runSubcommand).having(memoryCommands),
 		writes("move", 3, oneKey, move),
 		writes("rename", 3, twoKeys, rename),
 		writes("renamenx", 3, twoKeys, renameNX),
@@ -288,10 +288,5 @@ func (r *Spec) with(flags Flags) *Spec {
 
 func (r *Spec) needs(rights Rights) *Spec {
 	r.Rights |= rights
-	return r
-}
-
-func (r *Spec) requires(capabilities Capabilities) *Spec {
-	r.Capabilities |= capabilities
 	return r
 }

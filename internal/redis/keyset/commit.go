@@ -22,8 +22,6 @@ func (r *Round) lock(s *Step) Result {
 		return Result{Outcome: Aborted}
 	case holder != nil && holder != own:
 		return r.draft.blockedBy(holder)
-	case escalates && (r.draft.HasKeysetLocks == nil || !r.draft.HasKeysetLocks()):
-		return refusal(TooLarge, r.draft.tooManyNames())
 	case escalates && other >= 0:
 		return r.draft.blockedBy(&g.Ledger.Intents[other])
 	case own == nil:

@@ -18,16 +18,8 @@ type Environment struct {
 	Earliest, Latest time.Time
 	// Seed is a random number from which each Entry.Stamp and the commands' random seeds are derived.
 	Seed uint64
-	// BytesMax limits the total size of a keyset's keys and values. If HasPages is set, it limits only
-	// individual key names and elements.
+	// BytesMax limits individual key names and elements.
 	BytesMax int
-	// HasPages is set if all members support splitting large values into separately stored pages.
-	HasPages bool
-	// HasKeysetLocks reports whether all members support locking a whole keyset. Nil means false.
-	HasKeysetLocks func() bool
-	// CheckCapabilities returns an error if a member lacks a capability that a command needs. If it is
-	// nil, all commands are allowed.
-	CheckCapabilities func(command.Capabilities) error
 	// Eval runs scripts.
 	Eval func(*command.Execution, command.EvalArgs) (resp.Reply, error)
 	// IsTimeUp reports whether execution should stop, so that commands already executed don't wait too
@@ -197,16 +189,11 @@ func (d *Draft) write(changes []command.Change) (growth int, err error) {
 		g.putOne(after)
 		d.undo = append(d.undo, undoRecord{c.Key, g, before})
 		growth += after.size() - before.size()
-		// Stop early once the keyset is sure to exceed its limit: the remaining changes can't free more
-		// bytes than the keyset originally held.
 		added[g] += after.weight() - before.weight()
-		if !d.HasPages && added[g] > max(d.BytesMax, g.bytes-added[g]) {
-			break
-		}
 	}
 	for g, bytes := range added {
-		if bytes > 0 && !d.admits(g, 0) {
-			return 0, d.keysetTooLarge()
+		if bytes > 0 && !g.hasRoomFor(0) {
+			return 0, errKeysetTooLarge
 		}
 	}
 	return growth, nil

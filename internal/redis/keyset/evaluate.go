@@ -41,7 +41,7 @@ var errTooLong = replica.Errorf(replica.KindInvalid,
 func (d *Draft) Execution(db int) *command.Execution {
 	return &command.Execution{
 		Keyspace: d, DB: db, Now: d.Latest, Seed: d.nextSeed(), Eval: d.Eval, IsTimeUp: d.IsTimeUp,
-		BytesMax: d.BytesMax, HasPages: d.HasPages, CheckCapabilities: d.CheckCapabilities,
+		BytesMax: d.BytesMax,
 	}
 }
 
@@ -119,7 +119,7 @@ func (d *Draft) Try(db int, s *Step, replyBytesMax int) Result {
 		return !needsMore
 	}
 	result, err := d.Evaluate(s, replyBytesMax, x.Run)
-	if err == nil && !needsMore && (!d.HasPages || d.growth <= heldBytesMax) {
+	if err == nil && !needsMore && d.growth <= heldBytesMax {
 		return result
 	}
 	d.Undo()

@@ -61,7 +61,6 @@ func TestGoldenBytes(t *testing.T) {
 func TestGoldenBytesOfAKeysetThatIsLockedWhole(t *testing.T) {
 	const golden = "520364000001000000000000000a000000006400000000020000"
 	g, world := new(Keyset), testWorld
-	world.HasKeysetLocks = func() bool { return true }
 	lock := Step{Kind: StepLock, Transaction: replica.Transaction{ID: 0xa}, Names: []string{strings.Repeat("k", world.BytesMax)}}
 	if _, err := NewRound(ID{}, g, world).Execute(&Batch{Steps: []Step{lock}}); err != nil {
 		t.Fatal(err)

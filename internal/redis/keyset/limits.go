@@ -15,19 +15,9 @@ const (
 	stagedBytesMax = 8 << 20
 )
 
-// keysetTooLarge returns the refusal of a write that would exceed its keyset's size limit.
-func (w *Environment) keysetTooLarge() command.OwnRefusal {
-	if !w.HasPages {
-		return command.TooLarge(w.BytesMax)
-	}
-	return command.OwnRefusal(fmt.Sprintf("ERR the write would make the keys with the same {tag} larger than %d GiB in total",
-		command.CollectionBytesMax>>30))
-}
-
-func (w *Environment) tooManyNames() error {
-	const text = "transactions would lock more than %d bytes of names with the same {tag} (value_bytes_max), which is the limit until all members are upgraded"
-	return fmt.Errorf(text, w.BytesMax)
-}
+// errKeysetTooLarge is the refusal of a write that would exceed its keyset's size limit.
+var errKeysetTooLarge = command.OwnRefusal(fmt.Sprintf(
+	"ERR the write would make the keys with the same {tag} larger than %d GiB in total", command.CollectionBytesMax>>30))
 
 // namesFit reports whether the given names can be added to the keyset's lists of locked keys without
 // exceeding the size limit. A lease renewal adds no names, so it always fits.
@@ -39,16 +29,9 @@ func (r *Round) namesFit(names []string) bool {
 	return len(names) == 0 || bytes <= r.draft.BytesMax
 }
 
-// admits reports whether g can grow by the given number of bytes and stay within its limit, even if
-// all its staged writes are applied.
-func (w *Environment) admits(g *Keyset, bytes int) bool {
-	if w.HasPages {
-		return g.shelf.Bytes()+bytes <= command.CollectionBytesMax
-	}
-	for _, in := range g.Ledger.Intents {
-		bytes += max(g.growthBy(in.Claim.Writes), 0)
-	}
-	return g.bytes+bytes <= w.BytesMax
+// hasRoomFor reports whether g can grow by the given number of bytes and stay within its limit.
+func (g *Keyset) hasRoomFor(bytes int) bool {
+	return g.shelf.Bytes()+bytes <= command.CollectionBytesMax
 }
 
 // checkSizeLimits returns an error unless the keyset stays within its limits after the writes, or at
@@ -58,14 +41,14 @@ func (r *Round) checkSizeLimits(writes []Entry) error {
 		const text = "the transaction writes more than %d MiB of names and small values with the same {tag}: send it in parts"
 		return fmt.Errorf(text, max(stagedBytesMax, r.draft.BytesMax)>>20)
 	}
-	if growth := r.keyset.growthBy(writes); growth > 0 && !r.draft.admits(r.keyset, growth) {
-		return r.draft.keysetTooLarge()
+	if growth := r.keyset.growthBy(writes); growth > 0 && !r.keyset.hasRoomFor(growth) {
+		return errKeysetTooLarge
 	}
 	return nil
 }
 
 func (w *Environment) exceedsStaging(bytes int) bool {
-	return w.HasPages && bytes > max(stagedBytesMax, w.BytesMax)
+	return bytes > max(stagedBytesMax, w.BytesMax)
 }
 
 // stagingBlocker checks whether the writes of s fit beside those that other transactions have
@@ -87,7 +70,7 @@ func (r *Round) stagingBlocker(s *Step) *intent {
 
 // isFull reports whether further steps have to wait until Settle has moved data into pages.
 func (r *Round) isFull() bool {
-	return r.draft.HasPages && r.keyset.isEdited && r.keyset.bytes > heldBytesMax
+	return r.keyset.isEdited && r.keyset.bytes > heldBytesMax
 }
 
 func (g *Keyset) growthBy(writes []Entry) (bytes int) {

@@ -8,7 +8,7 @@ import (
 )
 
 // WaiterNotice is a message between members about blocked clients. It is sent in place of a batch,
-// requires state.CapabilityRedisQueues, and is never stored.
+// and is never stored.
 type WaiterNotice struct {
 	// From is the id of the member that sends the notice.
 	From [16]byte

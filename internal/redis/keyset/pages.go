@@ -35,7 +35,7 @@ func (r *Round) IsEdited() bool { return r.keyset.isEdited }
 
 // NeedsSettling reports whether the keyset may have data that [Round.Settle] would move into pages.
 func (r *Round) NeedsSettling() bool {
-	return r.draft.HasPages && r.hasChanged && r.keyset.isEdited && (r.keyset.bytes > plainBytesMax || r.keyset.HasPages())
+	return r.hasChanged && r.keyset.isEdited && (r.keyset.bytes > plainBytesMax || r.keyset.HasPages())
 }
 
 // Settle moves large values, and the keys of a large keyset, into pages. It then calls awaitPages,

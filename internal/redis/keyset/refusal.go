@@ -13,11 +13,9 @@ import (
 // the keyset back, so that the other steps can proceed.
 func (r *Round) take(s *Step) Result {
 	isOverQuota := r.OverQuota != nil && (s.Kind == StepRun || s.Kind == StepStage || s.Kind == StepCommit)
-	// Run the step without a snapshot for rollback in two cases:
-	//   - The cluster has older members, which don't know the outcomes DiskFull and Unloaded.
-	//   - The step undoes its own changes when it fails.
+	// A step that undoes its own changes when it fails needs no snapshot for the rollback.
 	undoesItself := s.Kind == StepRun && r.NoRoom == nil && !isOverQuota
-	if !r.draft.HasPages || undoesItself {
+	if undoesItself {
 		return stepHandlers[s.Kind](r, s)
 	}
 	keyset := r.keyset.clone()
@@ -64,23 +62,16 @@ func refusal(o Outcome, cause error) Result {
 	return Result{Outcome: o, Replies: []resp.Reply{resp.Bulk(cause.Error())}}
 }
 
-// errUnnamedLimit is the error for a TooLarge result from release 0.4 or earlier, which does not
-// report which limit was exceeded.
-var errUnnamedLimit = replica.Errorf(replica.KindInvalid,
-	"the keys with the same {tag} exceed value_bytes_max or another limit: their owner runs an older release that does not report which limit")
-
 // Err returns the error of a step whose outcome is TooLarge, DiskFull, Unloaded or OverQuota, and
 // otherwise nil. Such a step has had no effect.
 func (r Result) Err() error {
 	switch {
-	case r.Outcome == TooLarge && len(r.Replies) == 0:
-		return errUnnamedLimit
-	case r.Outcome == TooLarge:
-		return replica.Errorf(replica.KindInvalid, "%s", strings.TrimPrefix(r.Replies[0].Text, "ERR "))
-	case r.Outcome != DiskFull && r.Outcome != Unloaded && r.Outcome != OverQuota:
+	case r.Outcome != TooLarge && r.Outcome != DiskFull && r.Outcome != Unloaded && r.Outcome != OverQuota:
 		return nil
 	case len(r.Replies) != 1:
 		return ErrFormat
+	case r.Outcome == TooLarge:
+		return replica.Errorf(replica.KindInvalid, "%s", strings.TrimPrefix(r.Replies[0].Text, "ERR "))
 	case r.Outcome == OverQuota:
 		return replica.ReasonQuota.Errorf("%s", strings.TrimPrefix(r.Replies[0].Text, "quota: "))
 	case r.Outcome == DiskFull:

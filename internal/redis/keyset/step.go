@@ -100,8 +100,8 @@ const (
 	Unread          // the locks were acquired, but the entries are too large to return: the sender must read them
 	Aborted         // a watched key has changed, or the transaction has lost its locks
 	Locked          // a key is locked by another transaction
-	// Overdue means that a key is locked by a transaction whose lease has expired. All releases but
-	// 0.3 handle it like Locked.
+	// Overdue means that a key is locked by a transaction whose lease has expired. It is handled like
+	// Locked.
 	Overdue
 	Postponed // the batch hit its size or time limit: the sender must resend the step in its next batch
 	Returned  // the sender has to execute the commands itself, as a transaction
@@ -109,8 +109,7 @@ const (
 	Equal     // a restore changed nothing, because the keyset already holds identical entries
 	Kept      // a restore changed nothing, because all its keys exist, some with other contents
 
-	// The following outcomes are used only once all members support paged values. Result.Err converts
-	// them to errors.
+	// Result.Err converts the following outcomes to errors.
 	DiskFull  // the step would add data, and the disks are full
 	Unloaded  // the pages that the step needs could not be read
 	OverQuota // the step would add data, and a quota is used up; only clusters with quotas use it

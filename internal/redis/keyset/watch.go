@@ -17,13 +17,9 @@ func (r *Round) watch(s *Step) Result {
 	if holder := g.holderOf(s.Names...); holder != nil {
 		return r.draft.blockedBy(holder)
 	}
-	switch bytes := sizeOfTexts(s.Names); {
-	case bytes > 2*r.draft.BytesMax:
+	if sizeOfTexts(s.Names) > 2*r.draft.BytesMax {
 		return refusal(TooLarge,
 			fmt.Errorf("can't watch the key: its name is longer than %d bytes (value_bytes_max)", r.draft.BytesMax))
-	case !r.draft.HasPages && g.bytes+bytes > 2*r.draft.BytesMax:
-		// Allow twice the size limit, so that WATCH works on a full keyset.
-		return refusal(TooLarge, r.draft.keysetTooLarge())
 	}
 	r.expire(s.Names...)
 	stamps, life := make([]Entry, len(s.Names)), watchTTL.Milliseconds()

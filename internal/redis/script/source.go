@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
-	"slices"
 	"strings"
 
 	"github.com/ringd/ringd/internal/format/resp"
@@ -16,17 +15,6 @@ import (
 func Digest(source string) string {
 	sum := sha1.Sum([]byte(source))
 	return hex.EncodeToString(sum[:])
-}
-
-// newNames holds substrings of the cmsgpack and cjson function names that older releases lack.
-var newNames = []string{
-	"cmsgpack", "cjson.new", "encode_sparse", "code_max_depth", "encode_number", "code_invalid", "encode_keep",
-}
-
-// MayUseNewLibraries reports whether source mentions a Lua library function that is missing on
-// older members (those without state.CapabilityRedisQueues).
-func MayUseNewLibraries(source string) bool {
-	return slices.ContainsFunc(newNames, func(name string) bool { return strings.Contains(source, name) })
 }
 
 // A compiledScript is a script that is ready to run.

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/keyset"
 	"github.com/ringd/ringd/internal/txn"
+	"github.com/ringd/ringd/replica"
 )
 
 // An activeCall is the state of a Call in progress.
@@ -36,7 +38,7 @@ type activeCall struct {
 // Begin starts executing c, and does not block. When the call finishes, the callback is invoked
 // exactly once, from any goroutine. The callback must not block either.
 func (s *Store) Begin(ctx context.Context, c *Call, caller Caller, ended func(error)) {
-	if err := s.checkDatabase(c.DB); err != nil {
+	if err := checkDatabase(c.DB); err != nil {
 		ended(err)
 		return
 	}
@@ -52,7 +54,7 @@ func (s *Store) Begin(ctx context.Context, c *Call, caller Caller, ended func(er
 		isSimple = p.fillInKnownScripts()
 	}
 	switch {
-	case !isSimple || p.mustRunHere():
+	case !isSimple:
 		p.finishAsync(p.carryOut)
 	case c.plan.writes():
 		p.pendingStep.done = p.afterFirstTry
@@ -60,6 +62,14 @@ func (s *Store) Begin(ctx context.Context, c *Call, caller Caller, ended func(er
 	default:
 		s.reads.addInWave(p.id, p, c.Connection)
 	}
+}
+
+// checkDatabase returns an error unless db is the number of a database.
+func checkDatabase(db int) error {
+	if db < 0 || db >= redisdb.Count {
+		return replica.Invalid("database", "is %d: use 0 to %d", db, redisdb.Count-1)
+	}
+	return nil
 }
 
 func (s *Store) newActiveCall(ctx context.Context, c *Call, caller Caller) *activeCall {
@@ -112,7 +122,6 @@ func (p *activeCall) carryOut() (keyset.Result, error) {
 	case isAlone && only.Place == command.Listing:
 		w := databaseWalk{store: p.store, ctx: p.ctx, db: c.DB}
 		return replying(p.list(w, c.Commands[0], rand.Uint64()))
-	case p.mustRunHere():
 	case c.isPlain() && !c.plan.writes():
 		return p.fromSnapshot()
 	case c.isPlain() && !c.plan.isSpread:

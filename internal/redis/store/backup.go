@@ -125,7 +125,7 @@ func (s *Store) saveState(id keyset.ID, g *keyset.Keyset) (KeysetBackup, error) 
 	if keys, isWhole := g.Saved(s.member.TimeOfDay().Earliest); isWhole && len(keys.Names()) == 0 {
 		return KeysetBackup{}, nil
 	} else if isWhole {
-		if whole := keys.Encode(); len(whole) <= clusterState.Settings.ValueBytesMax || !s.isUpgraded(clusterState) {
+		if whole := keys.Encode(); len(whole) <= clusterState.Settings.ValueBytesMax {
 			return KeysetBackup{Whole: whole, ExpiresAt: keys.ExpiresAt()}, nil
 		}
 	}

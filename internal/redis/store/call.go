@@ -93,9 +93,6 @@ type callPlan struct {
 	hasScripts bool
 	flushes    bool
 	flushesAll bool
-	// capabilities holds the cluster features that the commands require, excluding commands called by
-	// scripts.
-	capabilities command.Capabilities
 }
 
 // Needs returns the rights that the caller must have in the call's database.
@@ -163,7 +160,6 @@ func (c *Call) makePlan() {
 }
 
 func (p *callPlan) addCommand(row *command.Spec, args []string) {
-	p.capabilities |= row.Capabilities
 	switch {
 	case row.Name == "select":
 		p.hasSelect = true

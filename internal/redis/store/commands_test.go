@@ -14,7 +14,6 @@ import (
 	"github.com/ringd/ringd/internal/redis/keyset"
 	"github.com/ringd/ringd/internal/redis/script"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/ring"
 )
 
 // together makes the same call many times at once, at all members, and returns the distinct answers.
@@ -173,26 +172,6 @@ func TestVeryManyKeys(t *testing.T) {
 	})
 }
 
-// addOldMember gives the cluster a member of release 0.3.
-func (c *cluster) addOldMember() {
-	c.change(func(s *state.State) {
-		s.Members = map[ring.MemberID]state.Member{{1}: {Name: "old", Capabilities: state.CapabilitiesOf(7)}}
-	})
-}
-
-func TestBesideAnOldMemberAKeysetCanShrinkButNotOutgrowItsLimit(t *testing.T) {
-	inCluster(t, func(c *cluster) {
-		c.addOldMember()
-		c.expect("rpush {t}list"+numbered(" %d", 100), "100")
-		c.change(func(s *state.State) { s.Settings.ValueBytesMax = 200 })
-		for _, lines := range []string{"rpush {t}list more", "mset {t}k v a v", "mset {t}k v b v", "mset {t}k v c v"} {
-			c.expectWords(lines, "value_bytes_max")
-		}
-		c.expect("lpop {t}list", "0")
-		c.expect("keys *", "{t}list")
-	})
-}
-
 func TestShortCommandsCantFillTheMemory(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.expectWords("ping"+numbered("; setrange k%d 1000000 x", 100), "more than 32 MiB")
@@ -237,7 +216,6 @@ func TestClustersThatCantKeepRedisKeysSayWhy(t *testing.T) {
 		return func(s *state.State) { s.BucketTypes = map[string]replica.BucketType{state.RedisType: t} }
 	}
 	for words, edit := range map[string]func(*state.State){
-		"first upgrade old":         func(s *state.State) { s.Members = map[ring.MemberID]state.Member{{1}: {Name: "old"}} },
 		"another type of that name": withType(replica.BucketType{}),
 		"is a mirror":               withType(replica.BucketType{Linearizable: true, Sharing: replica.Sharing{HomeElsewhere: true}}),
 	} {

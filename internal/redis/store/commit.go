@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/keyset"
@@ -46,10 +45,6 @@ func (t *transaction) lock(keys []command.Key) error {
 		return errTooManyNames
 	}
 	t.until = t.began.Add(t.waitTime() + timeFor(len(t.isLocked)) + t.executedFor)
-	if !t.member.State().Has(state.CapabilityTransactions) {
-		// Older members can't renew leases, so the lease has to last for the whole attempt.
-		t.attempt.Lease = time.Second + t.lastTook + timeFor(len(t.isLocked))
-	}
 	return t.lockKeysets(strictKeysOf(t.names))
 }
 
@@ -63,8 +58,7 @@ func (t *transaction) lockKeysets(keysets []replica.Key) error {
 }
 
 // commit applies the transaction's buffered writes, and releases its locks. A read-only transaction
-// commits too, to verify that it still holds its locks. It can't use txn.Attempt.Confirm for that
-// check, which does not work with owners on older releases.
+// commits too, to verify that it still holds its locks.
 func (t *transaction) commit() error {
 	if err := t.memory.grow(t.draft.Growth()); err != nil {
 		return err
@@ -73,10 +67,8 @@ func (t *transaction) commit() error {
 		return nil
 	}
 	t.writes = t.draft.Writes()
-	if t.draft.HasPages {
-		if err := t.settleWrites(); err != nil {
-			return err
-		}
+	if err := t.settleWrites(); err != nil {
+		return err
 	}
 	others := slices.DeleteFunc(strictKeysOf(t.writes), func(k replica.Key) bool { return k == t.attempt.Primary })
 	if err := t.lockKeysets(others); err != nil {
@@ -206,7 +198,7 @@ func (t *transaction) complete(s *txn.Step) keyset.Step {
 // takesJobs reports whether the transaction only takes jobs from queues. Its writes may then use
 // the disk space reserved for deletions, even if they grow a key.
 func (t *transaction) takesJobs() bool {
-	return t.joint == nil && t.draft.HasPages && keyset.OnlyTakeJobs(t.step.Commands)
+	return t.joint == nil && keyset.OnlyTakeJobs(t.step.Commands)
 }
 
 // copyLocked copies the keys that the steps have just locked into t.copies. If that fails for

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/ring"
 )
 
 // manyNames is a transaction with more names than limitNames allows.
@@ -59,16 +58,6 @@ func TestALockOfAWholeTagEndsAfterItsMemberHasDied(t *testing.T) {
 			c.expect("incr {t}n; incr other", want)
 		})
 	}
-}
-
-func TestNoWholeTagIsLockedBeforeTheUpgrade(t *testing.T) {
-	inCluster(t, func(c *cluster) {
-		c.limitNames()
-		c.change(func(s *state.State) {
-			s.Members = map[ring.MemberID]state.Member{{1}: {Capabilities: state.CapabilitiesOf(8)}}
-		})
-		c.expectWords(manyNames, "failed: transactions would lock more than 500 bytes of names")
-	})
 }
 
 func TestAnErrorNamesOneLimit(t *testing.T) {

@@ -9,12 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/keyset"
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/ring"
 )
 
 // dieAfter has the gateway send so many batches of a call, and then die.
@@ -116,22 +114,6 @@ func TestALargeTransactionOutlastsItsLease(t *testing.T) {
 		c.equal("it has taken two leases", time.Since(began) > 2*txn.Lease, true)
 		rivals.Wait()
 	})
-}
-
-func TestTheLeaseIsLongWhileAMemberKnowsNoRenewals(t *testing.T) {
-	const keys = 100
-	for wire, want := range map[uint32]time.Duration{7: 1200 * time.Millisecond, 8: txn.Lease} {
-		inCluster(t, func(c *cluster) {
-			c.change(func(s *state.State) {
-				s.Members = map[ring.MemberID]state.Member{{1}: {Capabilities: state.CapabilitiesOf(wire)}}
-			})
-			c.dieAfter(1, "mset"+numbered(" k%d 7", keys))
-			c.equal("locked keysets", len(c.ledgers()), 1)
-			for _, l := range c.ledgers() {
-				c.equal("the lease", l.Intents[0].Lease, want)
-			}
-		})
-	}
 }
 
 func TestATransactionWithoutWritesLeavesNoNote(t *testing.T) {

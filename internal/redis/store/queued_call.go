@@ -61,15 +61,17 @@ func (p *activeCall) transactQueued(keys []command.Key) (keyset.Result, error) {
 		return c.end()
 	}
 	defer queues.End(own, nil, nil)
-	// A call that a joint transaction has put back may get its keys after the end of its wait.
+	// If a joint transaction has put the call back into the queue, the call may get its keys after its
+	// time to wait has passed. It then fails without taking locks.
 	if p.isTooLate() || own.HasWaited() && clock.Now().After(p.waitsUntil(queue.Waiting)) {
 		return keyset.Result{}, txn.ErrBusy
 	}
 	return p.transactAlone(keys, time.Since(arrived) >= contendedWaitMin)
 }
 
-// mayShareCommit reports whether the call may run in a joint transaction. One that can be abandoned may
-// not, because it has to be asked until the commit.
+// mayShareCommit reports whether the call may run in a joint transaction. It has to be a small call on
+// several keysets that neither selects, flushes nor lists a database. A call with IsAbandoned runs alone,
+// because it has to fail without effect if its client hangs up before the commit.
 func (c *Call) mayShareCommit() bool {
 	p := &c.plan
 	isBounded := p.bytes <= sharingBytesMax && !p.hasSelect && !p.flushes && p.rights&command.ListRight == 0

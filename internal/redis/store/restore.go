@@ -19,9 +19,6 @@ var errPartMissing = replica.Errorf(replica.KindPrecondition,
 // restored in order, and the key changes only with the last one. A part without a value deletes its
 // key.
 func (s *Store) RestorePart(id keyset.ID, part keyset.BackupPart, overwrite bool) (keyset.Outcome, error) {
-	if err := s.member.State().CheckRedisQueues(); err != nil {
-		return 0, err
-	}
 	var entries []keyset.Entry
 	if len(part.Value) > 0 {
 		entries = []keyset.Entry{part.Entry()}
@@ -63,7 +60,7 @@ func (s *Store) restore(id keyset.ID, entries []keyset.Entry, names []string, ov
 		return 0, replica.Invalid("value",
 			"contains a Redis key whose {tag} does not match the key of the backup record")
 	}
-	if err := cmp.Or(s.checkDatabase(id.DB), s.prepare(clock.Now().Add(s.callTime()))); err != nil {
+	if err := cmp.Or(checkDatabase(id.DB), s.prepare(clock.Now().Add(s.callTime()))); err != nil {
 		return 0, err
 	}
 	steps := restoringSteps(id.DB, entries, names, overwrite)

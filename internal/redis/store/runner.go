@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/keyset"
 	"github.com/ringd/ringd/internal/redis/paged"
@@ -374,7 +373,7 @@ func (r *keysetRunner) writeOf(round *keyset.Round) replica.Write {
 	}
 	if !r.keyset.IsSettled() {
 		w.Meta = replica.UnsettledGroup
-		if !r.keyset.Ledger.SpansKeys(w.Key) && r.member.State().Has(state.CapabilityWholeTransactions) {
+		if !r.keyset.Ledger.SpansKeys(w.Key) {
 			w.Meta = replica.LockedGroup
 		}
 	}

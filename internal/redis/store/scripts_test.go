@@ -4,10 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/redis/script"
-	"github.com/ringd/ringd/ring"
 )
 
 func TestALongScriptEndsWithItsCall(t *testing.T) {
@@ -21,22 +18,6 @@ func TestALongScriptEndsWithItsCall(t *testing.T) {
 		}
 		c.expect(loop+"15", "nil")
 		c.expect("get undeclared", "15")
-	})
-}
-
-func TestOlderRunnersGetNoScriptsWithNewLibraries(t *testing.T) {
-	inCluster(t, func(c *cluster) {
-		c.change(func(s *state.State) {
-			s.Members = map[ring.MemberID]state.Member{{1}: {Name: "old", Capabilities: state.CapabilitiesOf(7)}}
-		})
-		for _, m := range c.members[:owners] { // these runners can run no script
-			m.store.engine = script.NewEngine(script.Limits{}, memory.Unpooled(0)[memory.RedisScripts])
-		}
-		for range 2 { // the second time, the script is known
-			c.equal("cmsgpack", c.do(gateway, "eval return~cmsgpack.pack(65) 1 k"), "A")
-			c.equal("a setting", c.do(gateway, "eval return~cjson.encode_max_depth() 1 k"), "1000")
-		}
-		c.equal("other scripts go to the runner", c.do(gateway, "eval return~7 1 k") != "7", true)
 	})
 }
 

@@ -123,11 +123,6 @@ type Store struct {
 	// was usable. The field preparing is a semaphore, held while a bucket type is being created.
 	fitting   atomic.Pointer[state.State]
 	preparing chan struct{}
-	// upgraded is the last cluster state in which all members were found to support pages.
-	upgraded atomic.Pointer[state.State]
-	// hasKeysetLocks reports whether all members support locking a whole keyset. The closure is
-	// created once, to avoid an allocation per command.
-	hasKeysetLocks func() bool
 
 	loops     eventLoops
 	reads     keysetQueues[*activeCall]
@@ -177,7 +172,6 @@ func New(m Member, counters Counters, limits memory.Limits) *Store {
 	})
 	s.cache.memory = limits[memory.RedisPages]
 	s.pagesListedMax = pagesListedMax
-	s.hasKeysetLocks = func() bool { return m.State().Has(state.CapabilityRedisGroupLocks) }
 	s.loops.init(m)
 	s.reads.init(s, startReader)
 	s.outgoing.init(s, startSender)
@@ -206,27 +200,20 @@ func (s *Store) Close() {
 	s.loops.workers.Close()
 }
 
-// world returns the current time, limits and features for executing commands.
+// world returns the current time and limits for executing commands.
 func (s *Store) world() (keyset.Environment, error) {
 	now := s.member.TimeOfDay()
 	if !now.Known() {
 		return keyset.Environment{}, replica.TimeUnknown("which keys have expired")
 	}
-	clusterState := s.member.State()
-	w := keyset.Environment{
-		Earliest:       now.Earliest,
-		Latest:         now.Latest,
-		Seed:           rand.Uint64(),
-		BytesMax:       clusterState.Settings.ValueBytesMax,
-		HasPages:       s.isUpgraded(clusterState),
-		Eval:           s.engine.Eval,
-		IsTimeUp:       timeLimit(tryFor),
-		HasKeysetLocks: s.hasKeysetLocks,
-	}
-	if s.missingCapabilities(clusterState) != 0 {
-		w.CheckCapabilities = func(needed command.Capabilities) error { return checkCapabilities(clusterState, needed) }
-	}
-	return w, nil
+	return keyset.Environment{
+		Earliest: now.Earliest,
+		Latest:   now.Latest,
+		Seed:     rand.Uint64(),
+		BytesMax: s.member.State().Settings.ValueBytesMax,
+		Eval:     s.engine.Eval,
+		IsTimeUp: timeLimit(tryFor),
+	}, nil
 }
 
 // tryFor bounds the execution time of commands outside a transaction. If it were much longer, the

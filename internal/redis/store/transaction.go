@@ -41,8 +41,6 @@ type transaction struct {
 	joint *jointTransaction
 	// heldAt is the gate at which a backup can pause the transaction, or nil.
 	heldAt *hold.Gate
-	// lastTook is the duration of the previous attempt.
-	lastTook time.Duration
 	// executedFor is the total time spent executing the commands, including reruns.
 	executedFor time.Duration
 	// hasWaited is set if this transaction had to wait for another one.
@@ -97,7 +95,6 @@ func (p *activeCall) transactAlone(keys []command.Key, hasWaited bool) (result k
 // run calls try with the keys to lock first. It calls it again if another request aborts the attempt.
 func (t *transaction) run(keys []command.Key, try func([]command.Key) error) error {
 	return txn.Run(t, func(a *txn.Attempt) error {
-		began := clock.Now()
 		t.attempt = a
 		t.copies = make(map[keyset.ID]*keyset.Keyset)
 		t.isLocked = make(map[command.Key]bool)
@@ -108,7 +105,6 @@ func (t *transaction) run(keys []command.Key, try func([]command.Key) error) err
 		t.memory.Release()
 		if errors.Is(err, txn.ErrAborted) {
 			keys = slices.Collect(maps.Keys(t.isLocked))
-			t.lastTook = time.Since(began)
 		}
 		return err
 	})

@@ -87,8 +87,8 @@ func createPagesType(clusterState *state.State) (state.Command, error) {
 	if _, exists := clusterState.BucketType(state.RedisPagesType); exists && !HasPagesType(clusterState) {
 		return state.Command{}, replica.Errorf(replica.KindPrecondition,
 			"can't store large Redis keys: they need the bucket type %q, which already exists with unsuitable settings: move its keys, and delete it", state.RedisPagesType)
-	} else if err := clusterState.CheckRedisQueues(); err != nil || exists {
-		return state.Command{}, err
+	} else if exists {
+		return state.Command{}, nil
 	}
 	t := replica.NewBucketType(state.RedisPagesType, clusterState.BucketTypes[state.RedisType].N)
 	t.SetSloppy(false)

@@ -170,7 +170,7 @@ func (s *pagesState) elapsed() time.Duration { return time.Duration(s.minute) * 
 
 func (s *pagesState) world() keyset.Environment {
 	w := worldAt(s.elapsed())
-	w.BytesMax, w.HasPages = 1<<20, true
+	w.BytesMax = 1 << 20
 	return w
 }
 
