@@ -25,11 +25,10 @@ func (g GroupManager) Delete(ctx context.Context, id GroupID, by User) (found bo
 		return false, err
 	}
 	// Legacy keys are named after a weak hash of the bucket (see hashedTag), so they may belong to
-	// another bucket's group. They are therefore deleted in only two cases:
-	//   - The user administers the bucket type, and so could delete that other group too.
-	//   - Some members run an earlier release, and would resume from these keys.
+	// another bucket's group. Only an administrator of the bucket type deletes them, who could delete
+	// that other group too.
 	toDelete := maps.Clone(sets)
-	if !by.AdministersType && g.areAllUpgraded() {
+	if !by.AdministersType {
 		maps.DeleteFunc(toDelete, func(set groupKeySet, _ []string) bool { return set.isHashed() })
 	}
 	if err := g.checkNoReaders(ctx, toDelete); err != nil {

@@ -10,7 +10,7 @@ func TestDeleteFindsOutWhetherAReaderLives(t *testing.T) {
 		r := b.join(shop, false)
 		_, err := b.groups().Delete(b.Context(), shop, admin)
 		b.wantRefusal(err, "has readers")
-		time.Sleep(2 * checkEntryEvery * heartbeatEvery)
+		time.Sleep(2 * checkEntryEvery)
 		if len(r.ended) > 0 {
 			b.Fatalf("the reader has ended with %v", <-r.ended)
 		}
@@ -71,8 +71,7 @@ func TestReaderOfADeletedGroupStops(t *testing.T) {
 
 func TestDeleteUnknownSparesAGroupThatIsKnownOrRead(t *testing.T) {
 	withEachStepFailing(t, func(b bench, fail func(*streamOf)) {
-		b.setUpgraded(false)
-		b.gets(shop, 0)
+		b.leaveRegisteredOldGroup()
 		b.despite(fail, func(g GroupManager) error {
 			_, err := g.DeleteUnknown(b.Context(), "t", "g")
 			return err
@@ -80,9 +79,8 @@ func TestDeleteUnknownSparesAGroupThatIsKnownOrRead(t *testing.T) {
 		b.hasKeys(keysOfGroup)
 	})
 	onBench(t, "read", func(b bench) {
-		b.setUpgraded(false)
-		b.join(shop, true)
-		b.set(strictKey{nil, registryBucket, "t"}.name(), nil)
+		b.leaveOldGroup()
+		b.leaveOldReader(time.Hour)
 		_, err := b.groups().DeleteUnknown(b.Context(), "t", "g")
 		b.wantRefusal(err, "has readers")
 	})

@@ -81,11 +81,11 @@ func TestNoFailingStepLosesAChange(t *testing.T) {
 		// want is how many changes of each partition the group has to get.
 		want int
 	}{
-		"from the start":    {func(bench) {}, false, 3},
-		"from now":          {func(bench) {}, true, 1},
-		"during an upgrade": {func(b bench) { b.setUpgraded(false) }, true, 1},
-		"going on":          {func(b bench) { b.gets(shop, 0) }, true, 2},
-		"after an upgrade":  {bench.leaveOldGroup, true, 2},
+		"from the start":            {func(bench) {}, false, 3},
+		"from now":                  {func(bench) {}, true, 1},
+		"of a registered old group": {bench.leaveRegisteredOldGroup, true, 2},
+		"going on":                  {func(b bench) { b.gets(shop, 0) }, true, 2},
+		"after an upgrade":          {bench.leaveOldGroup, true, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withEachStepFailing(t, func(b bench, fail func(*streamOf)) {

@@ -42,9 +42,6 @@ func (e registryEntry) hasRead() bool { return e.Stage == stageBeginning || e.St
 
 // needsConfirming reports whether GroupManager.confirmType may change r.
 func (r *groupRegistry) needsConfirming(clusterState *state.State, bucketType string) bool {
-	if !clusterState.Has(state.CapabilityForgetGroups) {
-		return false
-	}
 	hasDeadGroups := isTypeDeleted(clusterState, bucketType) && slices.ContainsFunc(r.Groups, registryEntry.hasRead)
 	return r.AfterDeletion == nil || hasDeadGroups
 }

@@ -56,7 +56,6 @@ func TestGroupsOfADeletedTypeLoseTheirKeysAndAreRefused(t *testing.T) {
 	} {
 		onBench(t, name, func(b bench) {
 			c.begin(b)
-			b.setWireVersion(11)
 			b.gets(GroupID{Type: "u", Name: "g"}, 0)
 			b.deleteType()
 			b.monitor(b.groups())

@@ -30,8 +30,8 @@ const (
 	// LeaveWithin is the timeout for storing a reader's final positions and removing it from its group,
 	// after its stream has ended.
 	LeaveWithin = 2 * storeWithin
-	// checkEntryEvery is the number of heartbeats between two checks of the group's registry entry.
-	checkEntryEvery = 5
+	// checkEntryEvery is how often a reader checks the group's registry entry.
+	checkEntryEvery = 5 * time.Second
 	// HandleWithin is how long a reader may take to process one batch.
 	HandleWithin = 5 * time.Minute
 	// handleTarget is the processing time per batch that batches are sized for. It is long, because
@@ -56,7 +56,7 @@ func (g GroupManager) Follow(ctx context.Context, j Join, sink Sink) error {
 	r.reader.changesMax = 1
 	ctx, cancel := context.WithCancelCause(ctx)
 	var background sync.WaitGroup
-	background.Go(func() { cancel(g.watchEntry(ctx, j, e.ID, keys.isHashed())) })
+	background.Go(func() { cancel(g.watchEntry(ctx, j, e.ID)) })
 	r.join(ctx, cancel, &background)
 	cancel(r.run(ctx))
 	background.Wait()
@@ -64,25 +64,16 @@ func (g GroupManager) Follow(ctx context.Context, j Join, sink Sink) error {
 	return context.Cause(ctx)
 }
 
-// watchEntry polls the group's registry entry. It returns when ctx ends, when the group may no
-// longer read, or when the group has to migrate from its legacy keys (see hashedTag).
-func (g GroupManager) watchEntry(ctx context.Context, j Join, entryID string, usesHashedKeys bool) error {
-	for beat := 1; clock.Sleep(ctx, heartbeatEvery); beat++ {
-		if usesHashedKeys && g.areAllUpgraded() {
-			return errMoving
-		}
-		if beat%checkEntryEvery != 0 {
-			continue
-		}
+// watchEntry polls the group's registry entry. It returns when ctx ends, or when the group may no
+// longer read.
+func (g GroupManager) watchEntry(ctx context.Context, j Join, entryID string) error {
+	for clock.Sleep(ctx, checkEntryEvery) {
 		r, err := g.loadRegistry(ctx, j.Type)
 		if err != nil {
 			continue // keep reading even if the partition with the registry is unavailable
 		}
 		if err := r.check(j, entryID); err != nil {
 			return err
-		}
-		if usesHashedKeys && r.find(j.id()).Stage == stageReading {
-			return errMoving
 		}
 	}
 	return context.Cause(ctx)

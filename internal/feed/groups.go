@@ -61,7 +61,3 @@ func (g GroupManager) Assign(ctx context.Context, id GroupID, user string) (foun
 	})
 	return found, err
 }
-
-// areAllUpgraded reports whether all members support the group registry. Until they do, groups must
-// use their legacy keys (see hashedTag).
-func (g GroupManager) areAllUpgraded() bool { return g.Cluster.State().Has(state.CapabilityGroups) }

@@ -33,7 +33,7 @@ func TestGroupIsRefusedAfterItsFeedWasOff(t *testing.T) {
 	for name, begin := range map[string]func(bench){
 		"new group":             func(b bench) { b.gets(shop, 0) },
 		"of an earlier release": bench.leaveOldGroup,
-		"during an upgrade":     func(b bench) { b.setUpgraded(false); b.gets(shop, 0) },
+		"old, but registered":   bench.leaveRegisteredOldGroup,
 	} {
 		onBench(t, name, func(b bench) {
 			begin(b)

@@ -42,14 +42,8 @@ func (g GroupManager) open(ctx context.Context, j Join) (*registryEntry, groupSt
 	if e.mayHaveHashedKeys() {
 		// If the roster (the list of readers) exists, all positions do too, because it is written last.
 		roster, _, err := hashed.key(rosterName).get(ctx)
-		switch {
-		case err != nil:
+		if err != nil {
 			return nil, groupStore{}, err
-		case g.areAllUpgraded():
-		case roster != nil:
-			return e, hashed, nil
-		default:
-			return e, hashed, hashed.begin(ctx, j.Source, nil)
 		}
 		if inherited, err = hashed.lastPositions(ctx, j.Source, g.Cluster.TimeOfDay()); err != nil {
 			return nil, groupStore{}, err

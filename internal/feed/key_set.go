@@ -31,8 +31,9 @@ type groupKeySet struct {
 
 const rosterName = "readers"
 
-// hashedTag returns the legacy groupKeySet.tag for the given bucket, as used by members without
-// state.CapabilityGroups. The hash is not collision-resistant, so two buckets may share a tag.
+// hashedTag returns the legacy groupKeySet.tag for the given bucket, under which release 0.2
+// stored positions. Only a joining reader knows the bucket, so it migrates them. The hash is not
+// collision-resistant, so two buckets may share a tag.
 func hashedTag(bucket string) string { return fmt.Sprintf("%016x", xxhash.Sum64String(bucket)) }
 
 // ownTag returns the collision-resistant prefix of groupKeySet.tag for the given bucket.

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -280,7 +279,7 @@ func (p *poller) awaitChanges(ctx context.Context, began time.Time, wait time.Du
 func (p *poller) take(_ context.Context, next pageResult, isNews bool) error {
 	// A short vector is not worth the read that joins a partial poll token with the stored position.
 	isLong := len(next.from.Told) > differencesMax
-	if next.isFromStored && isLong && p.cluster.State().Has(state.CapabilityPartialReceipts) {
+	if next.isFromStored && isLong {
 		if err := p.stored.Set(next.partition, next.from); err != nil {
 			return err
 		}

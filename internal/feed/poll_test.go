@@ -23,7 +23,6 @@ type pollerOf struct {
 }
 
 func (s *store) poller(t *testing.T, name string) *pollerOf {
-	s.setUpgraded(true)
 	p := PollRequest{Join: Join{Source: smallSource, Group: "g"}, Reader: name, Lease: time.Minute}
 	return &pollerOf{&streamOf{store: s, got: make(map[string]int)}, t, p}
 }

@@ -92,9 +92,8 @@ func (g GroupManager) decodePollToken(id GroupID, reader string, encoded []byte)
 // countBits is the width of a count of changes in a packed sentBatch. It has room for batchChanges.
 const countBits = 9
 
-// packBatch encodes b and pollToken.isPartial as one negative number. Releases before 0.7 read that
-// field of a poll token as the time until which the poll should wait, so they accept the poll token, and
-// don't wait.
+// packBatch encodes b and pollToken.isPartial as one negative number. The poll tokens of releases
+// before 0.7 have a time in that field, which is never negative.
 func packBatch(b sentBatch, isPartial bool) int64 {
 	n := b.at.UnixMilli()
 	n = n<<countBits | int64(b.changes)

@@ -4,23 +4,15 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
-// setWireVersion gives the cluster one member, which speaks the given version.
-func (s *store) setWireVersion(version uint32) {
-	m := state.Member{WireVersion: version, Capabilities: state.CapabilitiesOf(version)}
-	s.changeState(func(agreed *state.State) { agreed.Members = map[ring.MemberID]state.Member{{1}: m} })
-}
-
 // pollerOfOldCluster returns a reader that has caught up in a cluster with the given number of ended actors.
-func (b bench) pollerOfOldCluster(actors int, wireVersion uint32) *pollerOf {
+func (b bench) pollerOfOldCluster(actors int) *pollerOf {
 	b.crashed = crashedActors(0, actors)
 	b.change(1)
 	p := b.poller(b.T, "a")
-	b.setWireVersion(wireVersion)
 	p.catchUp()
 	return p
 }
@@ -34,7 +26,7 @@ func (b bench) storedPosition(p ring.PartitionID) replica.Position {
 func TestReceiptsHoldOnlyWhatHasChanged(t *testing.T) {
 	for name, changes := range map[string]uint64{"passes of one page": 1, "passes of several pages": 200} {
 		onBench(t, name, func(b bench) {
-			p := b.pollerOfOldCluster(500, 11)
+			p := b.pollerOfOldCluster(500)
 			b.crashed = crashedActors(0, 501)
 			b.change(changes)
 			for got := (PollResult{}); !got.CaughtUp; {
@@ -53,22 +45,18 @@ func TestReceiptsHoldOnlyWhatHasChanged(t *testing.T) {
 	}
 }
 
-// An earlier release stores a poll token's positions as they are. In a young cluster, joining them would only cost reads.
-func TestReceiptsHoldWholePositions(t *testing.T) {
-	for name, c := range map[string]struct {
-		actors      int
-		wireVersion uint32
-	}{"beside an earlier release": {500, 10}, "in a young cluster": {3, 11}} {
-		onBench(t, name, func(b bench) {
-			p := b.pollerOfOldCluster(c.actors, c.wireVersion)
-			b.change(1)
-			receipt, err := b.groups().decodePollToken(p.id(), p.Reader, p.handle().Receipt)
-			b.must(err)
-			if got := len(receipt.positions[3].Told); got != c.actors+1 || receipt.isPartial {
-				b.Errorf("the position has %d entries; partial: %v", got, receipt.isPartial)
-			}
-		})
-	}
+// Joining them with the stored ones would only cost reads.
+func TestReceiptsOfAYoungClusterHoldWholePositions(t *testing.T) {
+	onBench(t, "", func(b bench) {
+		const actors = 3
+		p := b.pollerOfOldCluster(actors)
+		b.change(1)
+		receipt, err := b.groups().decodePollToken(p.id(), p.Reader, p.handle().Receipt)
+		b.must(err)
+		if got := len(receipt.positions[3].Told); got != actors+1 || receipt.isPartial {
+			b.Errorf("the position has %d entries; partial: %v", got, receipt.isPartial)
+		}
+	})
 }
 
 func TestReceiptsOfAFirstReadingAreBounded(t *testing.T) {

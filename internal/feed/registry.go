@@ -73,7 +73,7 @@ type groupStage string
 
 const (
 	// stageBeginning means that the group is not fully initialized. A joining reader has to create the
-	// missing feed positions, or use the legacy keys (see hashedTag).
+	// missing feed positions, or copy them from the legacy keys (see hashedTag).
 	stageBeginning groupStage = "beginning"
 	// stageReading means that the group is initialized. If one of its positions is missing, it has been
 	// lost.
@@ -82,8 +82,7 @@ const (
 	// because its positions are valid only there.
 	stageRestored groupStage = "restored"
 	// stageTypeDeleted means that the group has read a bucket type that was deleted since. Readers of a
-	// new type with that name are refused, because no event reports that the old keys are gone. The entry
-	// has no Feed, so earlier releases refuse them too.
+	// new type with that name are refused, because no event reports that the old keys are gone.
 	stageTypeDeleted groupStage = "type_deleted"
 	// stageDeleting means that the group is being deleted. Readers are refused, because some positions
 	// may be gone.

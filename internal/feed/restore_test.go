@@ -52,7 +52,7 @@ func TestGroupIsRefusedAfterARestore(t *testing.T) {
 		r, other := b.join(shop, true), b.join(named("other"), true)
 		b.restore(withShop, 1, false)
 		began := time.Now()
-		if b.wantRefusal(<-r.ended, whyRestored); time.Since(began) > checkEntryEvery*heartbeatEvery || len(other.ended) > 0 {
+		if b.wantRefusal(<-r.ended, whyRestored); time.Since(began) > checkEntryEvery || len(other.ended) > 0 {
 			b.Errorf("after %v; the other group has ended: %v", time.Since(began), len(other.ended) > 0)
 		}
 	})

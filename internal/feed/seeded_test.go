@@ -16,8 +16,8 @@ import (
 
 var seeds = flag.Int("feed.seeds", 6, "how many seeds TestGroupsUnderFaults tries")
 
-// TestGroupsUnderFaults runs two groups of the same name while requests fail, readers come and go, members are cut off
-// and upgraded, and the feed is switched off or restored. The seed decides all of that, and the delay of each request. To
+// TestGroupsUnderFaults runs two groups of the same name while requests fail, readers come and go, members are cut off,
+// and the feed is switched off or restored. The seed decides all of that, and the delay of each request. To
 // repeat a run, name it with -run.
 func TestGroupsUnderFaults(t *testing.T) {
 	for seed := range uint64(*seeds) {
@@ -48,14 +48,12 @@ type ledger struct {
 }
 
 func (w *faultyWorld) run() {
-	// The buckets differ by their hashes, because the upgrade has not ended yet.
 	w.groups = []*ledger{{id: shop}, {id: inBucket("other")}}
 	w.onWrite = w.checkWrite
-	w.setUpgraded(false)
-	for step := range 120 {
-		if step == int(w.seed%4)*25 {
-			w.setUpgraded(true)
-		}
+	if w.seed%2 == 1 {
+		w.leaveOldGroup()
+	}
+	for range 120 {
 		w.act(w.groups[w.random.IntN(len(w.groups))])
 		time.Sleep(time.Duration(w.random.Int64N(int64(2 * time.Second))))
 		w.collect()

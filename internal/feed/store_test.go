@@ -105,15 +105,6 @@ func (s *store) setFeed(bucketType string, feed replica.Feed) {
 	s.changeState(func(agreed *state.State) { agreed.BucketTypes[bucketType] = t })
 }
 
-// setUpgraded says whether all members have state.CapabilityGroups.
-func (s *store) setUpgraded(is bool) {
-	var m state.Member
-	if is {
-		m.Capabilities = m.Capabilities.With(state.CapabilityGroups)
-	}
-	s.changeState(func(agreed *state.State) { agreed.Members = map[ring.MemberID]state.Member{{1}: m} })
-}
-
 func (s *store) TimeOfDay() clock.Span { return clock.Exactly(time.Now()) }
 
 func (s *store) State() (agreed *state.State) {

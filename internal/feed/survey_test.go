@@ -91,9 +91,9 @@ func TestSurvey(t *testing.T) {
 		if g := b.lists("t g (unknown)").Groups[0]; g.Lag != time.Hour {
 			b.Errorf("got %+v", g)
 		}
-		b.setUpgraded(false)
-		b.gets(shop, 0)
-		b.gets(inBucket(""), 0)
+		b.leaveRegisteredOldGroup()
+		b.leaveOldGroupOf("")
+		b.register("")
 		time.Sleep(time.Hour)
 		if g := b.lists("t g", "t g shop").Groups[1]; g.Lag.Round(time.Hour) != time.Hour {
 			b.Errorf("got %+v", g)
@@ -106,7 +106,6 @@ func TestSurvey(t *testing.T) {
 		}
 		deleteUnknown(false)
 		b.set(strictKey{nil, registryBucket, "t"}.name(), nil)
-		b.setUpgraded(true)
 		b.gets(inBucket("new"), 0)
 		b.switchOffAndOn()
 		deleteUnknown(true)

@@ -1,7 +1,9 @@
 package feed
 
 import (
+	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,13 +18,42 @@ func oldKey(name any) replica.Key {
 	return replica.Key{Type: state.FeedGroupsType, Bucket: "g", Key: fmt.Sprint("t/0000000000000001/bd709047ea6ee76f/", name)}
 }
 
-// leaveOldGroup stores the group shop as an earlier release leaves it after handling all changes so far.
-func (b bench) leaveOldGroup() {
-	b.set(oldKey("readers"), []byte(`{"readers":[]}`))
+// leaveOldGroup stores the group shop as release 0.2 leaves it after handling all changes so far.
+func (b bench) leaveOldGroup() { b.leaveOldGroupOf("shop") }
+
+func (b bench) leaveOldGroupOf(bucket string) {
+	set := func(name any, value []byte) {
+		k := oldKey(name)
+		k.Key = strings.Replace(k.Key, hashedTag("shop"), hashedTag(bucket), 1)
+		b.set(k, value)
+	}
+	set("readers", []byte(`{"readers":[]}`))
 	for p, n := range b.written {
 		at := replica.Position{At: time.Now().UnixMilli(), Until: time.Now().Add(24 * time.Hour).UnixMilli(), Last: causal.Dot{Counter: n}}
-		b.set(oldKey(p), replica.AppendPosition(nil, at))
+		set(p, replica.AppendPosition(nil, at))
 	}
+}
+
+// leaveRegisteredOldGroup stores the group shop as later releases leave it if they run beside release 0.2.
+func (b bench) leaveRegisteredOldGroup() {
+	b.leaveOldGroup()
+	b.register("shop")
+}
+
+// register gives the group of a bucket an entry, but none of its own keys.
+func (b bench) register(bucket string) {
+	j := Join{Source: smallSource, Group: "g"}
+	j.Bucket = bucket
+	_, err := b.groups().enroll(b.Context(), j)
+	b.must(err)
+}
+
+// leaveOldReader gives the old group shop a reader whose lease lasts for the given time.
+func (b bench) leaveOldReader(lease time.Duration) {
+	reader := readerLease{ID: "r", Beat: 1, Request: "poll", Until: time.Now().Add(lease).UnixMilli()}
+	roster, err := json.Marshal(groupRoster{Readers: []readerLease{reader}})
+	b.must(err)
+	b.set(oldKey("readers"), roster)
 }
 
 func TestOldGroupKeepsItsPositions(t *testing.T) {
@@ -54,52 +85,25 @@ func TestOldGroupKeepsItsPositions(t *testing.T) {
 		b.delete(shop, admin, false)
 		b.hasKeys(0)
 	})
-	onBench(t, "during the upgrade", func(b bench) {
-		b.setUpgraded(false)
-		b.leaveOldGroup()
+	onBench(t, "if it is registered", func(b bench) {
+		b.change(3)
+		b.leaveRegisteredOldGroup()
 		b.change(2)
-		b.gets(shop, 2)
-		b.hasKeys(keysOfGroup)
-		if at, err := replica.DecodePosition(b.values[oldKey(7)]); at.Last.Counter != 2 {
-			b.Errorf("the earlier release finds %v, %v", at, err)
-		}
-		b.change(1)
-		b.leaveOldGroup() // a member of the earlier release serves the next reader
-		b.gets(shop, 0)
-		b.beginsAnew(shop, User{Name: "ann"})
-		b.hasKeys(keysOfGroup)
-	})
-	onBench(t, "while its readers run", func(b bench) {
-		b.setUpgraded(false)
-		first := b.join(shop, false)
-		b.change(2)
-		time.Sleep(heartbeatEvery / 2)
-		b.setUpgraded(true)
-		second, err := b.readDespite(shop, false, resuming)
-		b.must(err)
-		if err := <-first.ended; err != error(errMoving) {
-			b.Errorf("the first reader ends with %v", err)
-		}
-		wantHandledOnce(b.T, 2*8, append(second, first)...)
-		b.setUpgraded(false) // a member is downgraded
-		b.change(1)
-		b.gets(shop, 1)
+		b.gets(shop, 2, resuming)
 		b.hasKeys(2 * keysOfGroup)
-		if at, _ := replica.DecodePosition(b.values[oldKey(7)]); at.Last.Counter != 2 {
+		if at, _ := replica.DecodePosition(b.values[oldKey(7)]); at.Last.Counter != 3 {
 			b.Errorf("the hashed keys are still in use: %v", at)
 		}
 	})
-	onBench(t, "while a member has not heard of the upgrade", func(b bench) {
-		b.setUpgraded(false)
-		first := b.join(shop, false)
-		informed := b.groups()
-		informed.Cluster = newSmallStore().groups().Cluster
-		if _, _, err := informed.open(b.Context(), Join{Source: smallSource, Group: "g"}); err != error(errMoving) {
+	onBench(t, "once the lease of its last reader has ended", func(b bench) {
+		b.change(3)
+		b.leaveOldGroup()
+		b.leaveOldReader(time.Minute)
+		if _, _, err := b.groups().open(b.Context(), Join{Source: smallSource, Group: "g"}); err != error(errMoving) {
 			b.Errorf("while the hashed keys have a reader: %v", err)
 		}
-		b.must(informed.changeRegistry(b.Context(), "t", func(r *groupRegistry) error { r.Groups[0].Stage = stageReading; return nil }))
-		if err := <-first.ended; err != error(errMoving) {
-			b.Errorf("the reader ends with %v", err)
-		}
+		time.Sleep(2 * time.Minute)
+		b.change(2)
+		b.gets(shop, 2, resuming)
 	})
 }

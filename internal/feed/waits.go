@@ -139,7 +139,7 @@ func waitsOf(b Backend) *ChangeWaiter {
 }
 
 // pollingPeers implements Peers for a Backend that is not a WaitingBackend. Every wait fails
-// immediately, as it does at a member of an older release, so the readers poll.
+// immediately, so the readers poll.
 type pollingPeers struct{}
 
 func (pollingPeers) Owners(ring.PartitionID) ([]ring.MemberID, ring.Epoch) { return nil, ring.Epoch{} }

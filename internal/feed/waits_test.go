@@ -17,10 +17,10 @@ var owner = ring.MemberID{1}
 // link leads from a reader's member to the owner. It implements Peers. The store's mutex guards its fields.
 type link struct {
 	*store
-	id                      ring.MemberID
-	requests                int
-	isOld, isSilent, isDown bool
-	epoch                   ring.Epoch
+	id                            ring.MemberID
+	requests                      int
+	failsAtOnce, isSilent, isDown bool
+	epoch                         ring.Epoch
 }
 
 func (s *store) newMember() (*link, *ChangeWaiter) {
@@ -44,7 +44,7 @@ func (l *link) Send(r wake.Request, done func(replica.Message)) {
 	var atOwner *ChangeWaiter
 	l.locked(func() { l.requests++; now, atOwner = *l, l.atOwner })
 	switch {
-	case now.isOld:
+	case now.failsAtOnce:
 		done(nil)
 	case !now.isSilent:
 		atOwner.Await(l.id, r.Message, done)
@@ -80,7 +80,7 @@ func TestReaderGetsAChangeThatMakesNoMark(t *testing.T) {
 		fault  func(*link)
 		within time.Duration
 	}{
-		"an older release":  {func(l *link) { l.isOld = true }, time.Second},
+		"a failing request": {func(l *link) { l.failsAtOnce = true }, time.Second},
 		"a silent source":   {func(l *link) { l.isSilent = true }, 3 * time.Second},
 		"a restart":         {func(l *link) { l.atOwner = NewChangeWaiter(nil, noLimit()) }, time.Second},
 		"a move":            {func(l *link) { l.epoch.Number++ }, time.Second},
