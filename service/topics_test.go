@@ -8,10 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/devcluster"
-	"github.com/ringd/ringd/internal/testing/clustertest"
 )
 
 // subscribe returns a subscription whose member reaches all others.
@@ -166,24 +163,6 @@ func TestTopicsHearOnlyOfStoredChanges(t *testing.T) {
 	}
 	accounts.call(t, remote, key, script{Timers: map[string]time.Duration{"publish": 0}})
 	wantMessage(t, s, key, "timer")
-}
-
-func TestTopicsDoWithoutAnOlderMember(t *testing.T) {
-	ctx := patient(t)
-	mixed := clustertest.Start(t, devcluster.Config{Members: devcluster.Alike(2), Configure: func(c *ringd.Config) {
-		if c.Name == "m1" {
-			c.WireMax = 6
-		}
-	}})
-	c, err := client.Dial(ctx, mixed.Addresses()...)
-	check(err)
-	defer c.Close()
-	s, err := c.Subscribe(ctx, "t")
-	check(err)
-	publish(t, c, "t", "m")
-	if m := next(t, s); string(m.Data) != "m" {
-		t.Errorf("got %q, and the gap %v", m.Data, m.Gap)
-	}
 }
 
 // Otherwise a retry at another member would publish again.

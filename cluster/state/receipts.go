@@ -9,7 +9,7 @@ func (s *State) CheckKeepsReceipts() error {
 		return replica.Errorf(replica.KindPrecondition,
 			"can't store idempotency keys, because the bucket type %q is not strict: delete it, so that the cluster can create its own", t.Name)
 	}
-	return s.checkAllHave(CapabilityReceipts, "that does not remember idempotency keys")
+	return s.checkAllHave(CapabilityStrict, "without strict bucket types") // Apply would refuse to create the type
 }
 
 // KeepsOutcomes reports whether all members support two features: series of request ids, which work

@@ -37,8 +37,6 @@ type retention struct {
 	// window is Limits.OnceWindow. A call with an idempotency key is kept for keyedWindow, if that
 	// is longer.
 	window, keyedWindow time.Duration
-	// dropsSuperseded is true if only the latest call of a series is kept.
-	dropsSuperseded bool
 }
 
 func (k retention) windowOf(class idClass) time.Duration {
@@ -50,8 +48,8 @@ func (k retention) windowOf(class idClass) time.Duration {
 
 func (r *serviceRunner) retention() retention {
 	k := retention{window: r.def.Limits.OnceWindow}
-	if r.host.series != nil {
-		k.keyedWindow, k.dropsSuperseded = r.host.series()
+	if r.host.keyedWindow != nil {
+		k.keyedWindow = r.host.keyedWindow()
 	}
 	if r.def.Kind == InMemory {
 		k.keyedWindow = 0 // the entity is unloaded long before, and would take a retry for a new call
@@ -75,9 +73,7 @@ func (o dedupLog) trimmed(now int64, k retention) dedupLog {
 		return o
 	}
 	t := newLogTrimmer(o)
-	if k.dropsSuperseded {
-		t.dropSuperseded()
-	}
+	t.dropSuperseded()
 	t.dropExpired(now, k)
 	t.limitIDs()
 	t.limitAnswers(onceBytesMax)

@@ -11,7 +11,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-var withSeries = retention{window: 5 * time.Minute, keyedWindow: 2 * time.Hour, dropsSuperseded: true}
+var withSeries = retention{window: 5 * time.Minute, keyedWindow: 2 * time.Hour}
 
 // busyLog is the log of an entity whose calls take a millisecond each.
 type busyLog struct {
@@ -63,7 +63,7 @@ func TestAClockThatIsAheadFailsNoOtherCaller(t *testing.T) {
 	}
 }
 
-// A member of release 0.5 keeps only the fields Calls and Forgotten, and knows no series.
+// A record of release 0.5 has only the fields Calls and Forgotten.
 func TestNoCallRunsTwiceAcrossDowngradesAndRestores(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l, pools := &busyLog{now: 1 << 40}, []*idseries.Pool{nil, {}, {IsKeyed: true}}

@@ -30,9 +30,9 @@ type Config struct {
 	Tracer  *tracing.Tracer
 	// Time returns the bounds of the current time of day. If it is nil, this machine's clock is taken to be right.
 	Time func() clock.Span
-	// Series returns how long the cluster keeps idempotency keys, and whether all members have
-	// state.CapabilityCallSeries. If it is nil, ids of series get no special treatment.
-	Series func() (keyedWindow time.Duration, isSupported bool)
+	// KeyedWindow returns how long the cluster keeps idempotency keys. If it is nil, calls with such a
+	// key are remembered only as long as others.
+	KeyedWindow func() time.Duration
 	// SharesRequestID reports whether a member of a release before 0.9 may run, or may have run, a call
 	// whose id has the given time. Such a member gives the handler the id of the call itself. If it is
 	// nil, there is no such member.
@@ -59,8 +59,6 @@ type Router interface {
 	// IsMirror reports whether this cluster holds only a read-only copy of the given strict bucket
 	// type, which is written at another site.
 	IsMirror(bucketType string) bool
-	// SupportsMessages reports whether all members have state.CapabilityMessages.
-	SupportsMessages() bool
 	// KeyBytesMax returns the cluster's setting key_bytes_max.
 	KeyBytesMax() int
 	// ValueBytesMax returns the cluster's setting value_bytes_max.
@@ -75,7 +73,7 @@ type Host struct {
 	log             *slog.Logger
 	tracer          *tracing.Tracer
 	time            func() clock.Span
-	series          func() (time.Duration, bool)
+	keyedWindow     func() time.Duration
 	sharesRequestID func(time.Time) bool
 	random          func() uint64
 	activeCallsMax  func() int
@@ -105,7 +103,7 @@ func NewHost(c Config) *Host {
 		log:             c.Logger,
 		tracer:          c.Tracer,
 		time:            c.Time,
-		series:          c.Series,
+		keyedWindow:     c.KeyedWindow,
 		sharesRequestID: c.SharesRequestID,
 		random:          c.Random,
 		activeCallsMax:  c.ActiveCallsMax,

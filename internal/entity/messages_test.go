@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -46,7 +45,7 @@ func (w *world) recordOf(key string) entityRecord {
 	return r
 }
 
-// hasDrained checks that messages leave nothing behind, so that release 0.5 could load the entities.
+// hasDrained checks that messages leave nothing behind.
 func (w *world) hasDrained(keys ...string) {
 	w.t.Helper()
 	w.pass(3 * reviewEvery)
@@ -228,27 +227,23 @@ func TestSendRefusesWhatCannotBeDelivered(t *testing.T) {
 		w.do("a", toMany.String(), `failed: the outbox has no room for message "m" to key "1000" of service "s": the limit for all`)
 		w.do("a", "send b "+strings.Repeat("x", mailbox.PerReceiverBytesMax), "failed: the outbox has no room")
 		w.do("a", "send "+strings.Repeat("k", storeKeyMax-wakeBytes+1)+" x", unsendable+"the receiver's key")
-		w.hasOldMember.Store(true)
-		w.do("a", "send b x", unsendable+"messages between entities need release 0.6")
 	})
 	withMember(t, func(w *world) { w.do("a", "send b x", unsendable+`service "s" needs Options.SendsMessages`) })
 }
 
 func TestMessagesWaitAtAMirrorAndDuringADowngrade(t *testing.T) {
 	withMessages(t, func(w *world) {
-		for to, trouble := range map[string]*atomic.Bool{"b": &w.isMirror, "c": &w.hasOldMember} {
-			w.failNext("put", fault{end: unanswered})
-			w.is(w.send(0, w.newCall("to-"+to, "send "+to+" 1")), kind(replica.KindUnknown))
-			trouble.Store(true)
-			w.pass(time.Minute)
-			w.is(w.deliverAgain(0, "to-"+to, to), kind(replica.KindUnavailable))
-			if w.stored(at(to)).isLive() || w.recordOf("to-"+to).Version == recordVersion {
-				t.Errorf("%s has a record, or release 0.5 would load its sender", to)
-			}
-			trouble.Store(false)
-			w.hasDrained("to-"+to, to)
-			w.hasNotes(to, "1")
+		w.failNext("put", fault{end: unanswered})
+		w.is(w.send(0, w.newCall("a", "send b 1")), kind(replica.KindUnknown))
+		w.isMirror.Store(true)
+		w.pass(time.Minute)
+		w.is(w.deliverAgain(0, "a", "b"), kind(replica.KindUnavailable))
+		if w.stored(at("b")).isLive() || w.recordOf("a").Version == recordVersion {
+			t.Error("the receiver has a record, or that of the sender has the format without messages")
 		}
+		w.isMirror.Store(false)
+		w.hasDrained("a", "b")
+		w.hasNotes("b", "1")
 	})
 }
 

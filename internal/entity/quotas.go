@@ -77,7 +77,7 @@ func (r *serviceRunner) freedBy(m mailbox.Message, s mailbox.Sender) int {
 }
 
 // unkeptAnswer is remembered in place of the large answer to a call that has changed nothing. A retry
-// then reads again. Releases before 0.7 report it as the handler's error, which also means no change.
+// then reads again.
 var unkeptAnswer = replica.CallAnswer{Failed: true, Code: "ringd/unkept", Body: []byte("call again")}
 
 // remember adds the exactly-once call t, which has run on the record before, to the log of result.next.

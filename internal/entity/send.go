@@ -56,8 +56,6 @@ func (r *serviceRunner) checkSendable(m mailbox.Message) error {
 	switch {
 	case !r.def.SendsMessages:
 		return fmt.Errorf("service %q needs Options.SendsMessages", r.def.Name)
-	case !r.host.router.SupportsMessages():
-		return errOldMembers
 	case !nameForm.MatchString(m.To.Service) || !nameForm.MatchString(m.Name):
 		return fmt.Errorf("its name, or that of service %.64q, is invalid", m.To.Service)
 	case m.To.Key == "" || len(m.To.Key) > keyBytesMax:

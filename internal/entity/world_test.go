@@ -51,7 +51,6 @@ type world struct {
 	// activeCallsMax, if not 0, is the result of Config.ActiveCallsMax.
 	activeCallsMax atomic.Int32
 
-	hasOldMember atomic.Bool
 	// losesDeliveries makes deliveries of messages end as if their member had died.
 	losesDeliveries atomic.Bool
 }
@@ -162,8 +161,6 @@ func (r *router) PartitionsHere(service string) (here []ring.PartitionID) {
 	}
 	return here
 }
-
-func (r *router) SupportsMessages() bool { return !r.w.hasOldMember.Load() }
 
 func (*router) KeyBytesMax() int { return storeKeyMax }
 

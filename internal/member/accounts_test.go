@@ -8,7 +8,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
@@ -32,7 +31,7 @@ func TestSwitchAccountsOn(t *testing.T) {
 	accounts := ringdv1.NewAccountsClient(connectWith(t, m, ""))
 	enable := func() error { return errOf(accounts.EnableAccounts(ctx, &ringdv1.EnableAccountsRequest{})) }
 	must(t, errOf(accounts.DisableAccounts(ctx, &ringdv1.DisableAccountsRequest{})))
-	equal(t, "accounts in the state, which earlier releases can't read", m.State().Accounts, nil)
+	equal(t, "accounts in the state", m.State().Accounts, nil)
 	says(t, enable(), "without an administrator")
 	says(t, errOf(accounts.CreateUser(ctx, &ringdv1.CreateUserRequest{Name: "root", Password: adminPassword})), "only accepted over TLS")
 	must(t, errOf(accounts.CreateUser(ctx, &ringdv1.CreateUserRequest{Name: "root", Roles: []string{"admin"}})))
@@ -48,9 +47,6 @@ func TestSwitchAccountsOn(t *testing.T) {
 	refusedWith(t, errOf(stranger.Status(ctx, &ringdv1.StatusRequest{})), codes.Unauthenticated, "no such user")
 	says(t, errOf(accounts.RemoveUser(ctx, &ringdv1.RemoveUserRequest{Name: "root"})), "without an administrator")
 
-	old := securedConfig(t, ca, "old", m.Endpoints().GRPC)
-	old.WireMax = wire.VersionMin
-	startIsRefused(t, old, "upgrade it")
 	stop(t, m)
 	config.TLSTransition = true
 	startIsRefused(t, config, "would accept connections without TLS")

@@ -11,7 +11,6 @@ import (
 	"github.com/ringd/ringd/internal/member/services"
 	"github.com/ringd/ringd/internal/member/topics"
 	"github.com/ringd/ringd/internal/topic"
-	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -65,7 +64,6 @@ func (m *Member) newTopics() *topics.Connector {
 		Self:          m.dir.ID(),
 		Node:          m.node,
 		Peers:         m.peers,
-		Capabilities:  m.config.capabilities(),
 		Memory:        m.limits,
 		TimeOfDay:     m.TimeOfDay,
 		LossyChannels: m.config.RedisLossyChannels,
@@ -76,11 +74,7 @@ func (m *Member) newTopics() *topics.Connector {
 
 // hubForClients returns the publish/subscribe hub, or an error if clients can't use it.
 func (m *Member) hubForClients() (*topic.Hub, error) {
-	switch {
-	case !m.topics.IsSupported():
-		return nil, replica.Errorf(replica.KindUnavailable,
-			"publish/subscribe is unavailable: the member speaks an older version of the protocol between members, which has no topics")
-	case !m.serving.Load() || m.broken.Load():
+	if !m.serving.Load() || m.broken.Load() {
 		return nil, errNotServing
 	}
 	return m.topics.Hub(), nil

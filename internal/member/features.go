@@ -35,8 +35,6 @@ func (m *Member) features() []lifecycleHooks {
 		{start: m.topics.AnnounceStart, stop: m.topics.Stop},
 		{run: func() { m.coord.AdoptStates(m.ctx) }},
 		{run: func() { m.admitter.Run(m.ctx, m.coord.ProbeQueues) }},
-		{start: m.observeReleases, run: m.watchReleases},
-		{run: m.askAboutOldReceipts},
 		{
 			start: func(context.Context) error { m.quotas.Follow(); return nil },
 			run:   func() { m.quotas.Exchange(m.ctx) },

@@ -3,7 +3,6 @@ package member
 import (
 	"context"
 
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/internal/feed/wake"
 	"github.com/ringd/ringd/internal/request"
@@ -72,12 +71,12 @@ func (f feedPeers) Send(r wake.Request, done func(replica.Message)) {
 // member stops.
 func (m *Member) watchGroups() {
 	m.groups.Run(request.OwnWork(m.ctx), feed.GroupManager{Backend: m, Cluster: m}, func() bool {
-		// Only one member monitors the consumer groups: of the live members that support groups, the
-		// one with the lowest ID. This choice works without a raft leader.
+		// Only one member monitors the consumer groups: the live one with the lowest ID. This choice
+		// works without a raft leader.
 		members := m.node.State().Members
 		for id, isUp := range m.node.Alive() {
-			other := members[id]
-			isEligible := isUp && !other.Gone && other.Capabilities.Has(state.CapabilityGroups)
+			other, isMember := members[id]
+			isEligible := isUp && isMember && !other.Gone
 			if isEligible && id.Compare(m.dir.ID()) < 0 {
 				return false
 			}

@@ -2,47 +2,21 @@ package member
 
 import (
 	"errors"
-	"strings"
 	"testing"
 
 	"google.golang.org/grpc/codes"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/testing/wait"
 )
 
-// An older member would look for the keys of a collection in the wrong partitions.
-func TestCollectionsNeedUpgradedMembers(t *testing.T) {
+func TestASeparatorCannotBeChanged(t *testing.T) {
 	t.Parallel()
-	a := startMember(t, "a")
-	old := configOf(t, "old", a.Endpoints().GRPC)
-	old.Role, old.WireMax = state.RoleGateway, 6
-	stop(t, startConfig(t, old))
-	admin := a.Client().Admin()
+	admin := startMember(t, "a").Client().Admin()
 	create := &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "orders", Separator: "/"}}
-	index := &ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "default", Indexes: []string{"city"}}}
-	for _, err := range []error{
-		errOf(admin.CreateBucketType(t.Context(), create)), errOf(a.Client().Bucket("b").CountKeys(t.Context(), "")),
-		errOf(admin.UpdateBucketType(t.Context(), index)), a.Client().Bucket("b").Drop(t.Context()), errOf(a.Client().BucketType("default").Delete(t.Context())),
-	} {
-		if !errors.Is(err, client.ErrPrecondition) || !strings.Contains(err.Error(), "first upgrade old") {
-			t.Errorf("beside an older member: %v", err)
-		}
-	}
-
-	upgraded := old
-	upgraded.WireMax = DefaultConfig().WireMax
-	m := startConfig(t, upgraded)
-	wait.Until(t, "the upgrade is recorded", func() bool { return a.State().Has(state.CapabilityRanges) })
 	must(t, errOf(admin.CreateBucketType(t.Context(), create)))
-	stop(t, m)
-	startIsRefused(t, old, `the bucket type "orders" has a separator`)
 	_, err := admin.UpdateBucketType(t.Context(), &ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "orders", Separator: ":"}})
 	equal(t, "another separator is invalid", errors.Is(err, client.ErrInvalid), true)
-	must(t, errOf(a.Client().BucketType("orders").Delete(t.Context())))
-	startIsRefused(t, old, "a bucket type was deleted")
 }
 
 func TestQueriesOfTheEmbeddedClient(t *testing.T) {

@@ -10,49 +10,8 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/testing/wait"
-	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/ring"
 )
-
-// A member that overlooks the receipts of an earlier release may apply a retry twice.
-func TestOldReceiptsAreExpectedUntilAMemberRulesThemOut(t *testing.T) {
-	t.Parallel()
-	m := startMember(t, "a")
-	apply := func(c state.Command) { agree(t, func() error { return m.Apply(t.Context(), c) }) }
-	expectsOld := func() bool { return m.handler.upgrade.OldReceiptsFor() > 0 }
-	apply(state.Command{CreateBucketType: new(replica.NewStrictBucketType(state.FeedGroupsType, 3))})
-	equal(t, "in a new cluster", expectsOld(), false)
-
-	older := state.Member{
-		ID: ring.MemberID{1}, Name: "b", GRPC: occupy(t), Weight: 1, Role: state.RoleGateway,
-		WireVersion: 9, Capabilities: state.CapabilitiesOf(9),
-	}
-	apply(state.Command{AddMember: &state.AddMember{Member: older}})
-	wait.Until(t, "the member expects receipts of the older one", expectsOld)
-
-	apply(state.Command{StartMember: &state.StartMember{
-		ID: older.ID, Nonce: "n", GRPC: older.GRPC, Weight: 1, WireVersion: 10, Capabilities: state.CapabilitiesOf(10),
-	}})
-	stop(t, m)
-	m = startConfig(t, m.config)
-	equal(t, "after a restart", expectsOld(), true)
-	m.askAboutOldReceipts()
-	equal(t, "while the other member does not answer", expectsOld(), true)
-}
-
-func TestAMemberDoesNotAskItselfAboutReceipts(t *testing.T) {
-	t.Parallel()
-	m := startMember(t, "a")
-	m.handler.upgrade.Observe(&state.State{ // with an older member, so that there is something to ask about
-		Members:     map[ring.MemberID]state.Member{{1}: {WireVersion: 9}},
-		BucketTypes: map[string]replica.BucketType{state.FeedGroupsType: {}},
-	})
-	m.askAboutOldReceipts()
-	equal(t, "connections of members", connections(m, "grpc", connlimit.Member).Open, 0)
-}
 
 func TestARaiseOfTheWindowOutlastsARestartOfAllMembers(t *testing.T) {
 	t.Parallel()

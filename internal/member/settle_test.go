@@ -96,7 +96,6 @@ func TestStalledTransactions(t *testing.T) {
 		bucketType.Time, bucketType.Feed = time.Minute, replica.Feed{ID: 1, Retention: time.Hour}
 		c.create(t, bucketType)
 	}
-	wait.Until(t, "all members have transactions", func() bool { return a.State().CheckTransactions() == nil })
 	share(t, c.members...)
 	var running []<-chan bool // the tests mostly wait, so they run side by side, whatever -parallel says
 	for name, test := range tests {

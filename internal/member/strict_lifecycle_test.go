@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc/codes"
-
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -103,43 +101,4 @@ func TestStrictKeysAreForgotten(t *testing.T) {
 		}
 		return nil
 	})
-}
-
-// A strict bucket type can be created only after the last member is upgraded. From then on, no older member starts.
-func TestStrictTypeNeedsUpgradedMembers(t *testing.T) {
-	t.Parallel()
-	const wireBefore = 5
-	a := startMember(t, "a")
-	old := configOf(t, "old", a.Endpoints().GRPC)
-	old.Role, old.WireMax = state.RoleGateway, wireBefore
-	stop(t, startConfig(t, old))
-	refusedWith(t, createStrict(t, a, "locks", 1), codes.FailedPrecondition, "first upgrade old")
-
-	upgraded := old
-	upgraded.WireMax = DefaultConfig().WireMax
-	m := startConfig(t, upgraded)
-	wait.Until(t, "the upgrade is recorded", func() bool { return a.State().Has(state.CapabilityStrict) })
-	must(t, createStrict(t, m, "locks", 1))
-	stop(t, m)
-	startIsRefused(t, old, `the strict bucket type "locks"`)
-	old.DataDir, old.Name = t.TempDir(), "joiner"
-	startIsRefused(t, old, `the strict bucket type "locks"`)
-}
-
-// A member of wire 6 takes no offers, and is needed for every majority here.
-func TestNewStrictKeysWithAnOlderOwner(t *testing.T) {
-	t.Parallel()
-	a := startMemberWith(t, "a", func(c *Config) { c.Replicas = 2 })
-	old := startMemberWith(t, "old", func(c *Config) { c.WireMax = 6 }, a.Endpoints().GRPC)
-	share(t, a, old)
-	commitAll(t, a, nil)
-	must(t, createStrict(t, a, "locks", 2))
-	connect(t, a, old)
-	for p := range ring.PartitionID(a.State().Ring.Partitions()) {
-		for range 3 {
-			kv, name := strictClientOf(t, a, "locks"), keyIn(a, "locks", p).Key
-			must(t, errOf(kv.Put(t.Context(), &ringdv1.PutRequest{Key: kv.key(name), Value: []byte("v"), IfAbsent: true})))
-			equal(t, "value", kv.value(name), "v")
-		}
-	}
 }

@@ -34,7 +34,7 @@ func healthOf(answers []*ringdv1.OverviewResponse, unanswered []*ringdv1.Unanswe
 			if isFromAffected || (merged.Clearing && !a.Clearing) {
 				merged.Detail = a.Detail
 			}
-			if merged.Next == nil { // the first member is clearing the alarm, or runs an earlier release
+			if merged.Next == nil { // the first member is clearing the alarm
 				merged.Next = a.Next
 			}
 			merged.SeenBy = append(merged.SeenBy, a.SeenBy...)

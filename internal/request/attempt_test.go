@@ -28,6 +28,11 @@ type retrier struct {
 	around func(write func() error) error
 	// receiptsErr fails all writes of receipts.
 	receiptsErr error
+	// isFull makes the key refuse exactly-once ids. Requests that can do without one then rely on its
+	// recent writes.
+	isFull bool
+	// receiptKeys has the keys of all receipts and pointers whose write was tried.
+	receiptKeys map[replica.Key]bool
 	// writeTakes is how long each write takes. With a shorter timeout, it is applied and its outcome is unknown.
 	writeTakes time.Duration
 }
@@ -35,21 +40,29 @@ type retrier struct {
 func newRetrier(t *testing.T) *retrier {
 	r := &retrier{owners: newOwners(t, replica.DataType{},
 		replica.NewStrictBucketType(replica.DefaultBucketType, 3), replica.NewStrictBucketType(state.FeedGroupsType, 3))}
-	r.runRelease(8)
 	r.core = New(r, nil)
 	t.Cleanup(r.core.Close)
 	return r
 }
 
-func (r *retrier) runRelease(wire uint32) {
-	r.state.Members[ownerIDs[0]] = state.Member{Name: "m1", WireVersion: wire, Capabilities: state.CapabilitiesOf(wire)}
+// blockReceipts gives the name of the receipts' bucket type to a type that is not strict.
+func (r *retrier) blockReceipts() {
+	r.state.BucketTypes[state.FeedGroupsType] = replica.NewBucketType(state.FeedGroupsType, 3)
 }
 
 func (r *retrier) Write(ctx context.Context, w replica.Write) (result quorum.Result, err error) {
 	write := func() error { result, err = r.owners.Write(ctx, w); return err }
+	if w.Key.Type == state.FeedGroupsType {
+		if r.receiptKeys == nil {
+			r.receiptKeys = make(map[replica.Key]bool)
+		}
+		r.receiptKeys[w.Key] = true
+	}
 	switch around := r.around; {
 	case w.Key.Type == state.FeedGroupsType && r.receiptsErr != nil:
 		err = r.receiptsErr
+	case w.Once && r.isFull:
+		err = errFull
 	case w.Options.Timeout > 0 && w.Options.Timeout < r.writeTakes:
 		_, err = write(), errLost
 	case w.Key.Type == state.FeedGroupsType || around == nil:
@@ -130,6 +143,7 @@ func dashed(k string) string {
 
 var (
 	errLost = &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true}
+	errFull = replica.ReasonKeyFull.Errorf("is full")
 	errBusy = replica.Errorf(replica.KindOverloaded, "busy")
 )
 
@@ -138,7 +152,6 @@ const (
 	tooMany = register.RecentMax + 4
 )
 
-// These members keep receipts, but not all keep outcomes. See outcome_test.go for a cluster that does.
 func TestAttemptsOfOneRequest(t *testing.T) {
 	applyAndLose := func(write func() error) error { _ = write(); return errLost }
 	for name, story := range map[string]func(*retrier, *ringdv1.PutRequest){
@@ -171,7 +184,8 @@ func TestAttemptsOfOneRequest(t *testing.T) {
 			r.want("ok", swap)
 			r.has("other")
 		},
-		"the key has forgotten such an attempt": func(r *retrier, swap *ringdv1.PutRequest) {
+		"a full key has forgotten such an attempt": func(r *retrier, swap *ringdv1.PutRequest) {
+			r.isFull = true
 			r.around = applyAndLose
 			r.want("unknown", swap)
 			r.othersWrite(tooMany)
@@ -186,7 +200,8 @@ func TestAttemptsOfOneRequest(t *testing.T) {
 			r.want("ok", swap)
 			r.has("other")
 		},
-		"a slow first attempt arrives after the second has stored no outcome": func(r *retrier, swap *ringdv1.PutRequest) {
+		"a slow first attempt arrives at a full key after the second has stored no outcome": func(r *retrier, swap *ringdv1.PutRequest) {
+			r.isFull = true
 			r.around = func(write func() error) error {
 				r.around = applyAndLose
 				r.want("unknown", swap)
@@ -226,8 +241,10 @@ func TestAttemptsOfOneRequest(t *testing.T) {
 			r.want("ok", r.swap("order-17", "again"))
 			r.want("invalid", swap)
 		},
-		"a failed if_absent is final, unless another attempt is on its way": func(r *retrier, _ *ringdv1.PutRequest) {
+		"at a full key, a failed if_absent is final, unless another attempt is on its way": func(r *retrier, _ *ringdv1.PutRequest) {
+			r.isFull = true
 			claim := keyedPut("claim", "mine")
+			claim.Options = nil
 			claim.IfAbsent = true
 			r.around = func(write func() error) error {
 				r.want("unknown", claim)
@@ -293,14 +310,13 @@ func TestAttemptsOfOneRequest(t *testing.T) {
 				r.want("invalid", keyedPut(key, key))
 			}
 		},
-		"attempts before and after an upgrade count once": func(r *retrier, _ *ringdv1.PutRequest) {
-			r.runRelease(7)
+		"without receipts, only a key with a time is taken": func(r *retrier, _ *ringdv1.PutRequest) {
+			r.blockReceipts()
 			r.want("invalid", keyedPut("order-18", "v"))
 			r.want("invalid", keyedPut(timedKey(r.now.Add(time.Hour), 4), "v"))
 			swap := r.swap(timedKey(r.now, 1), "timed")
 			r.want("ok", swap)
 			r.othersWrite(tooMany)
-			r.runRelease(8)
 			r.want("ok", swap)
 			r.has("other")
 		},
@@ -314,15 +330,17 @@ func TestAttemptsOfOneRequest(t *testing.T) {
 }
 
 func TestAWriteWithTheIdempotencyKeyOfAnInsertIsApplied(t *testing.T) {
-	for _, wire := range []uint32{7, 8, 9} {
+	for _, hasReceipts := range []bool{false, true} {
 		r := newRetrier(t)
-		r.runRelease(wire)
+		if !hasReceipts {
+			r.blockReceipts()
+		}
 		put := keyedPut(dashed(timedKey(r.now, 7)), "paid")
 		put.Key = &ringdv1.Key{Bucket: []byte("b"), Key: checks.InsertKey([]byte("order-"), idInKey(string(put.RequestId)))}
 		has := func(want string) {
 			t.Helper()
 			found := must(r.core.get(t.Context(), &ringdv1.GetRequest{Key: put.Key}))
-			equal(t, fmt.Sprint("the value with version ", wire), string(found.Siblings[0].Value), want)
+			equal(t, fmt.Sprint("the value, with receipts: ", hasReceipts), string(found.Siblings[0].Value), want)
 		}
 		r.want("ok", &ringdv1.InsertRequest{Bucket: []byte("b"), Prefix: []byte("order-"), Value: []byte("new"), RequestId: put.RequestId, Options: put.Options})
 		has("new")

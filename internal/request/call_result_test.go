@@ -30,7 +30,7 @@ type roomyQuota struct{ fullTypes }
 func (roomyQuota) Check(account.Range) error { return nil }
 
 func newLargeResults(t *testing.T) *largeResults {
-	c := &largeResults{partlyDown: newPartlyDown(t, 11)}
+	c := &largeResults{partlyDown: newPartlyDown(t)}
 	c.core = New(c, nil)
 	t.Cleanup(c.core.Close)
 	c.core.EnforceQuotas(roomyQuota{fullTypes{replica.DefaultBucketType}})

@@ -10,7 +10,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/ordered"
@@ -172,7 +171,7 @@ func (c *Core) removalFor(of checks.DataObject, part quorum.Part) (replica.Write
 	w, err := of.Removal(part)
 	t := of.BucketType
 	needsMeta := t.Data.Kind == crdt.Counter && w.Change != crdt.Increment && !t.Everywhere
-	if err != nil || !needsMeta || !c.member.State().Has(state.CapabilityCounterRemovals) {
+	if err != nil || !needsMeta {
 		return w, err
 	}
 	w.Meta, err = crdt.RemovalMeta(strings.TrimPrefix(part.Name, of.Part(crdt.Part{}).Key), part.Object.Siblings)

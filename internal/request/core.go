@@ -99,9 +99,3 @@ func New(m Member, a Admission) *Core {
 
 // Close ends the core's idle goroutines. Requests that are in flight continue.
 func (c *Core) Close() { c.workers.Close() }
-
-// UpgradeTracker knows for how long receipts of earlier releases may exist.
-type UpgradeTracker = idempotency.UpgradeTracker
-
-// UpgradeTracker returns the core's tracker, which the member has to keep current.
-func (c *Core) UpgradeTracker() *UpgradeTracker { return c.idempotency.UpgradeTracker() }

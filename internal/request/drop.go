@@ -56,7 +56,7 @@ func (c *Core) dropBucket(ctx context.Context, r *ringdv1.DropBucketRequest) (*r
 		return nil, err
 	}
 	t, err := c.member.BucketType(ctx, bucket.Type)
-	if err := cmp.Or(err, t.CheckWritable(), clusterState.CheckAllCanDrop(), records.CheckNotPages(clusterState, t.Name, "they are deleted together with those keys, so use FLUSHDB")); err != nil {
+	if err := cmp.Or(err, t.CheckWritable(), records.CheckNotPages(clusterState, t.Name, "they are deleted together with those keys, so use FLUSHDB")); err != nil {
 		return nil, err
 	}
 	if t.NeedsTombstones() {
@@ -218,11 +218,10 @@ func (c *Core) nextDeletionStep(
 	switch {
 	case mustBeEmpty && isClosed:
 		command.DeleteBucketType.EmptySince = closedIn
-	case mustBeEmpty && clusterState.Has(state.CapabilityCloseTypes):
+	case mustBeEmpty:
 		command = state.Command{CloseBucketType: &state.CloseBucketType{Name: name}}
 	}
-	// Try the command locally first. If it is refused, it must stay out of the raft log, because a
-	// member of an older release exits on a command that it can't decode.
+	// Try the command locally first, so that a refusal comes before the search for keys.
 	_, err := clusterState.Apply(command)
 	if _, wasDeleted := clusterState.DeletedTypes[name]; wasDeleted && replica.KindOf(err) == replica.KindNotFound {
 		return state.Command{}, nil
@@ -287,7 +286,7 @@ func mayDecideForOthers(clusterState *state.State, bucketType string) bool {
 		return clusterState.BucketTypes[name].Linearizable && name != replica.RedisType && name != replica.OwnType
 	}
 	isOther := func(name string) bool { return name != bucketType && takesPart(name) }
-	return clusterState.Ring.HasOwners() && clusterState.Has(state.CapabilityTransactions) && takesPart(bucketType) &&
+	return clusterState.Ring.HasOwners() && takesPart(bucketType) &&
 		slices.ContainsFunc(slices.Collect(maps.Keys(clusterState.BucketTypes)), isOther)
 }
 

@@ -75,7 +75,6 @@ func (f *follower) deleteType(t *testing.T) error { return f.deleteTypeAt(t, f) 
 // deleteTypeAt is deleteType for a member that embeds f.
 func (f *follower) deleteTypeAt(t *testing.T, m Member) error {
 	f.owners = newOwners(t, replica.DataType{}, replica.NewBucketType("t", 3))
-	f.state.Members[ownerIDs[0]] = state.Member{WireVersion: 11, Capabilities: state.CapabilitiesOf(11)}
 	core := New(m, nil)
 	defer core.Close()
 	_, err := core.deleteBucketType(t.Context(), &ringdv1.DeleteBucketTypeRequest{BucketType: "t"})

@@ -63,12 +63,6 @@ func (rt requestTranslator) Translate(
 	return w, primary, err
 }
 
-// UpdateWrites implements idempotency.Translator.
-func (rt requestTranslator) UpdateWrites(ctx context.Context, r *ringdv1.UpdateRequest) []replica.Write {
-	u, _ := rt.core.updateFrom(ctx, &ringdv1.UpdateRequest{Key: r.Key, Changes: r.Changes})
-	return u.writes
-}
-
 // Get implements idempotency.Translator.
 func (rt requestTranslator) Get(ctx context.Context, r *ringdv1.GetRequest) (*ringdv1.GetResponse, error) {
 	return rt.core.get(ctx, r)

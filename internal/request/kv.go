@@ -245,7 +245,6 @@ func (c *Core) completeWrite(w *replica.Write, sealed []byte, o *ringdv1.WriteOp
 	if w.IfMatch && string(sealed) == ringdv1.AnyValue {
 		w.IfMatch = false
 		w.IfExists = true
-		err = c.member.State().CheckPatches()
 	} else {
 		w.Context, err = c.check.Open(w.Key, sealed)
 	}
@@ -262,7 +261,6 @@ func (c *Core) completeWrite(w *replica.Write, sealed []byte, o *ringdv1.WriteOp
 		w.IfMatch = false
 		w.IfAbsent = true
 	}
-	// Set Repeated only for strict keys, because the owners of other keys may run older releases.
 	w.Repeated = o.GetRepeated() && c.check.IsStrict(w.Key.Type)
 	if o.GetResent() && !c.check.IsStrict(w.Key.Type) {
 		w.Once = true
@@ -270,7 +268,7 @@ func (c *Core) completeWrite(w *replica.Write, sealed []byte, o *ringdv1.WriteOp
 		w.Options.Sloppy = replica.Off // a fallback knows nothing of the first attempt
 	}
 	err = setDelivery(w, o.GetDelivery())
-	w.KeepsRefusal = w.Once && c.check.IsStrict(w.Key.Type) && c.member.State().KeepsOutcomes()
+	w.KeepsRefusal = w.Once && c.check.IsStrict(w.Key.Type)
 	return err
 }
 

@@ -11,7 +11,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/format/counts"
 	"github.com/ringd/ringd/replica"
@@ -23,9 +22,8 @@ const shortContextBytes = 80
 // oldKey is a key that 500 actors have written. Its value is "old" at all owners.
 type oldKey struct{ *writer }
 
-func newOldKey(t *testing.T, wireVersion uint32) oldKey {
+func newOldKey(t *testing.T) oldKey {
 	k := oldKey{newWriter(t, crdt.None, 0)}
-	k.state.Members[ownerIDs[0]] = state.Member{WireVersion: wireVersion, Capabilities: state.CapabilitiesOf(wireVersion)}
 	var o causal.Object
 	for i := range causal.Actor(500) {
 		value := causal.Sibling{Dot: causal.Dot{Actor: (i+1)<<32 | 3, Counter: 1}, Value: []byte("old"), ValueSize: 3}
@@ -91,7 +89,7 @@ func (k oldKey) wantUnmet(context []byte) {
 }
 
 func TestShortContextServesAsCondition(t *testing.T) {
-	k := newOldKey(t, 11)
+	k := newOldKey(t)
 	for i, returned := range []ringdv1.PutRequest_Return{ringdv1.PutRequest_RETURN_NOTHING, ringdv1.PutRequest_RETURN_BODY} {
 		value := fmt.Sprint(i)
 		read := k.short(must(k.core.get(t.Context(), &ringdv1.GetRequest{Key: writersKey})).Context)
@@ -105,7 +103,7 @@ func TestShortContextServesAsCondition(t *testing.T) {
 }
 
 func TestShortContextReplacesOnlyWhatWasRead(t *testing.T) {
-	k := newOldKey(t, 11)
+	k := newOldKey(t)
 	k.mustPut("a", &ringdv1.PutRequest{})
 	k.mustPut("b", &ringdv1.PutRequest{})
 	read := k.wantValues(replica.All, "a", "b", "old")
@@ -118,7 +116,7 @@ func TestShortContextReplacesOnlyWhatWasRead(t *testing.T) {
 
 // The stale owner has neither the value that was read, nor the news that it has replaced "old".
 func TestShortContextAtStaleCoordinator(t *testing.T) {
-	k := newOldKey(t, 11)
+	k := newOldKey(t)
 	k.via(0, 2)
 	written := k.mustPut("a", &ringdv1.PutRequest{Context: k.wantValues(replica.Quorum, "old")})
 	k.via(2, 0)
@@ -128,7 +126,7 @@ func TestShortContextAtStaleCoordinator(t *testing.T) {
 }
 
 func TestShortContextAtIsolatedOwner(t *testing.T) {
-	k := newOldKey(t, 11)
+	k := newOldKey(t)
 	k.via(2, 2)
 	written := k.mustPut("a", &ringdv1.PutRequest{Context: k.wantValues(1, "old"), Options: oneOwner})
 	withoutFallbacks := &ringdv1.WriteOptions{W: counts.To(1), Sloppy: new(false)}
@@ -139,7 +137,7 @@ func TestShortContextAtIsolatedOwner(t *testing.T) {
 
 // Only the third owner has the value that the client deletes, and that owner can't be reached.
 func TestShortContextDeletesOnlyWhatItFinds(t *testing.T) {
-	k := newOldKey(t, 11)
+	k := newOldKey(t)
 	k.via(2, 2)
 	written := k.mustPut("a", &ringdv1.PutRequest{Context: k.wantValues(1, "old"), Options: oneOwner})
 	k.via(0, 2)
@@ -154,7 +152,7 @@ func TestShortContextDeletesOnlyWhatItFinds(t *testing.T) {
 // The second put reaches only owners that have missed the first. If it were acknowledged, a deletion
 // would miss the first value too, which would return.
 func TestPutReplacesOnlyWhatItFinds(t *testing.T) {
-	k := newOldKey(t, 11)
+	k := newOldKey(t)
 	k.via(2, 2)
 	written := k.mustPut("a", &ringdv1.PutRequest{Context: k.wantValues(1, "old"), Options: oneOwner})
 	k.via(0, 2)
@@ -176,7 +174,7 @@ func TestShortContextOfAbsentKey(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := newOldKey(t, 11)
+			k := newOldKey(t)
 			remove(k)
 			absent := k.wantValues(replica.All)
 			k.mustDelete(absent)
@@ -185,16 +183,5 @@ func TestShortContextOfAbsentKey(t *testing.T) {
 			k.mustDelete(absent)
 			k.wantValues(replica.All, "a")
 		})
-	}
-}
-
-// An older member can't open every short context, and would give the same value another ETag.
-func TestContextsStayWholeBesideOlderMembers(t *testing.T) {
-	k := newOldKey(t, 10)
-	read := must(k.core.get(t.Context(), &ringdv1.GetRequest{Key: writersKey})).Context
-	written := must(k.tryPut("a", &ringdv1.PutRequest{Context: read}))
-	for _, sealed := range [][]byte{read, written} {
-		context := must(k.core.check.Open(replica.Key{Type: replica.DefaultBucketType, Bucket: "b", Key: "k"}, sealed))
-		equal(t, "the context is long", context.IsLong(), true)
 	}
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
-	"github.com/ringd/ringd/internal/request/idempotency"
 	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -24,8 +23,8 @@ import (
 
 var busyWrites = flag.Int("busy.writes", 100, "how many writes with idempotency keys TestABusyKeyStaysSmall sends to each key")
 
-// upgraded is a retrier whose members all keep outcomes. It carries out transactions too, each inside one call of around.
-type upgraded struct {
+// transactor is a retrier that carries out transactions too, each inside one call of around.
+type transactor struct {
 	*retrier
 	// written is the last write of the default type. committed says how the last transaction has ended.
 	written   replica.Write
@@ -34,9 +33,8 @@ type upgraded struct {
 	losesReceipt bool
 }
 
-func newUpgraded(t *testing.T, bucketType replica.BucketType) *upgraded {
-	r := &upgraded{retrier: &retrier{owners: newOwners(t, replica.DataType{}, bucketType, replica.NewStrictBucketType(state.FeedGroupsType, 3))}}
-	r.runRelease(9)
+func newTransactor(t *testing.T, bucketType replica.BucketType) *transactor {
+	r := &transactor{retrier: &retrier{owners: newOwners(t, replica.DataType{}, bucketType, replica.NewStrictBucketType(state.FeedGroupsType, 3))}}
 	r.core = New(r, nil)
 	t.Cleanup(r.core.Close)
 	return r
@@ -52,7 +50,7 @@ func ordinaryType(data replica.DataType) replica.BucketType {
 	return t
 }
 
-func (r *upgraded) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
+func (r *transactor) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
 	if w.Key.Type == replica.DefaultBucketType {
 		r.written = w
 	}
@@ -65,14 +63,14 @@ func (r *upgraded) Write(ctx context.Context, w replica.Write) (quorum.Result, e
 }
 
 // interrupt sends an attempt that ends once it has stored its receipt.
-func (r *upgraded) interrupt(request proto.Message) {
+func (r *transactor) interrupt(request proto.Message) {
 	r.losesReceipt = true
 	r.send(request)
 	r.losesReceipt = false
 }
 
 // values returns the values of the key, in order and with blanks between them.
-func (r *upgraded) values() string {
+func (r *transactor) values() string {
 	var values []string
 	for _, s := range r.read().Siblings {
 		if !s.Tombstone {
@@ -83,7 +81,7 @@ func (r *upgraded) values() string {
 	return strings.Join(values, " ")
 }
 
-func (r *upgraded) Transact(_ context.Context, t *strict.Request) (result strict.Result, err error) {
+func (r *transactor) Transact(_ context.Context, t *strict.Request) (result strict.Result, err error) {
 	transact := func() (err error) {
 		result, err = strict.Transact(stepTaker{r.owners}, t)
 		r.committed = err == nil && len(result.Failed) == 0
@@ -126,7 +124,7 @@ func (s stepTaker) Read(keys []replica.Key, _ int) (results []quorum.Result) {
 }
 
 // holdBack sends a request whose write stays in progress, and returns the function that lets it arrive.
-func (r *upgraded) holdBack(request proto.Message) (arrive func() error) {
+func (r *transactor) holdBack(request proto.Message) (arrive func() error) {
 	r.t.Helper()
 	r.around = func(write func() error) error { arrive = write; return errLost }
 	r.want("unknown", request)
@@ -134,7 +132,7 @@ func (r *upgraded) holdBack(request proto.Message) (arrive func() error) {
 }
 
 // othersWriteWithKeys continues the member's series, and writes more often than the key lists recent writes.
-func (r *upgraded) othersWriteWithKeys(value string) {
+func (r *transactor) othersWriteWithKeys(value string) {
 	for range tooMany {
 		r.want("ok", keyedOverwrite(fmt.Sprint(rand.Int()), value))
 		r.want("ok", &ringdv1.OverwriteRequest{Key: writersKey, Value: []byte(value)})
@@ -162,20 +160,10 @@ func inTransaction(r *ringdv1.PatchRequest) *ringdv1.TransactRequest {
 	return &ringdv1.TransactRequest{Operations: []*ringdv1.TransactRequest_Operation{{Kind: kind}}, RequestId: r.RequestId, Options: r.Options}
 }
 
-func TestJSONPatchesWaitForTheUpgrade(t *testing.T) {
-	for _, request := range []proto.Message{keyedIncrement(), inTransaction(keyedPatch("key")), &ringdv1.PatchRequest{Key: writersKey, Value: []byte("v")}} {
-		r := newUpgraded(t, strictType())
-		r.want("ok", &ringdv1.PutRequest{Key: writersKey, Value: []byte("{}")})
-		r.want(replica.KindUnavailable.String(), request)
-		r.runRelease(10)
-		r.want("ok", request)
-	}
-}
-
 // A deletion has replaced the second attempt at two owners. The third owner has only a value
 // that was written beside them, and it alone answers the read of the late first attempt.
 func TestALateOverwriteKeepsLaterValues(t *testing.T) {
-	r := newUpgraded(t, ordinaryType(replica.DataType{}))
+	r := newTransactor(t, ordinaryType(replica.DataType{}))
 	id := causal.NewRequestID(r.now, [10]byte{1})
 	attempt := func(o *ringdv1.WriteOptions) *ringdv1.OverwriteRequest {
 		return &ringdv1.OverwriteRequest{Key: writersKey, Value: []byte("first"), RequestId: id[:], Options: o}
@@ -206,34 +194,34 @@ func keyedTransaction(key, value string) *ringdv1.TransactRequest {
 func TestARetryLearnsTheOutcome(t *testing.T) {
 	deletion := &ringdv1.DeleteRequest{Key: writersKey}
 	empty := &ringdv1.PutRequest{Key: writersKey, Value: []byte("{}")}
-	claim := func(*upgraded) proto.Message {
+	claim := func(*transactor) proto.Message {
 		put := keyedPut("key", "mine")
 		put.IfAbsent = true
 		return put
 	}
 	for name, c := range map[string]struct {
-		request func(*upgraded) proto.Message
+		request func(*transactor) proto.Message
 		// enabling is a write after which the request can be applied.
 		enabling proto.Message
 		// refusal is what send returns if the key has the value "other".
 		refusal string
 	}{
 		"a claim":                  {claim, deletion, unmet},
-		"a compare-and-set":        {func(r *upgraded) proto.Message { return r.swap("key", "mine") }, empty, unmet},
-		"a patch":                  {func(*upgraded) proto.Message { return keyedPatch("key") }, empty, "invalid"},
-		"a JSON Patch":             {func(r *upgraded) proto.Message { r.runRelease(10); return keyedIncrement() }, empty, "invalid"},
-		"a patch in a transaction": {func(r *upgraded) proto.Message { r.runRelease(10); return inTransaction(keyedIncrement()) }, empty, unmet},
-		"a transaction":            {func(*upgraded) proto.Message { return keyedTransaction("key", "mine") }, empty, "ok"},
-		"a transfer":               {func(r *upgraded) proto.Message { return keyedDeletion(r.read().Siblings[0].Version) }, empty, "ok"},
+		"a compare-and-set":        {func(r *transactor) proto.Message { return r.swap("key", "mine") }, empty, unmet},
+		"a patch":                  {func(*transactor) proto.Message { return keyedPatch("key") }, empty, "invalid"},
+		"a JSON Patch":             {func(*transactor) proto.Message { return keyedIncrement() }, empty, "invalid"},
+		"a patch in a transaction": {func(*transactor) proto.Message { return inTransaction(keyedIncrement()) }, empty, unmet},
+		"a transaction":            {func(*transactor) proto.Message { return keyedTransaction("key", "mine") }, empty, "ok"},
+		"a transfer":               {func(r *transactor) proto.Message { return keyedDeletion(r.read().Siblings[0].Version) }, empty, "ok"},
 	} {
-		staysOut := func(r *upgraded, arrive func() error) {
+		staysOut := func(r *transactor, arrive func() error) {
 			r.want("ok", c.enabling)
 			before := r.read()
 			_ = arrive()
 			equal(r.t, "the late attempt has left the key unchanged", proto.Equal(r.read(), before), true)
 		}
-		for story, tell := range map[string]func(*upgraded, proto.Message){
-			"applied long ago": func(r *upgraded, request proto.Message) {
+		for story, tell := range map[string]func(*transactor, proto.Message){
+			"applied long ago": func(r *transactor, request proto.Message) {
 				equal(r.t, "the first attempt", r.holdBack(request)(), nil)
 				r.othersWriteWithKeys("other")
 				r.want("ok", request)
@@ -241,7 +229,7 @@ func TestARetryLearnsTheOutcome(t *testing.T) {
 				equal(r.t, "committed", r.committed, isTransaction)
 				r.has("other")
 			},
-			"refused while an attempt is under way": func(r *upgraded, request proto.Message) {
+			"refused while an attempt is under way": func(r *transactor, request proto.Message) {
 				arrive := r.holdBack(request)
 				r.othersWriteWithKeys("other")
 				r.want(c.refusal, request)
@@ -250,14 +238,14 @@ func TestARetryLearnsTheOutcome(t *testing.T) {
 				staysOut(r, arrive)
 				r.want(c.refusal, request)
 			},
-			"refused while a later attempt is under way": func(r *upgraded, request proto.Message) {
+			"refused while a later attempt is under way": func(r *transactor, request proto.Message) {
 				var arrive func() error
 				r.othersWrite(1)
 				r.around = func(write func() error) error { arrive = r.holdBack(request); return write() }
 				r.want(c.refusal, request)
 				staysOut(r, arrive)
 			},
-			"forgotten before a copy arrives": func(r *upgraded, request proto.Message) {
+			"forgotten before a copy arrives": func(r *transactor, request proto.Message) {
 				var arrive func() error
 				r.around = func(write func() error) error { arrive = write; return write() }
 				r.want("ok", request)
@@ -266,7 +254,7 @@ func TestARetryLearnsTheOutcome(t *testing.T) {
 			},
 		} {
 			t.Run(name+" "+story, func(t *testing.T) {
-				r := newUpgraded(t, strictType())
+				r := newTransactor(t, strictType())
 				r.want("ok", c.enabling)
 				tell(r, c.request(r))
 			})
@@ -297,7 +285,7 @@ func TestARetryOfAHopelessRequestIsRefused(t *testing.T) {
 				c.refusal = "invalid"
 			}
 			t.Run(fmt.Sprintf("%s %T, strict %v", c.refusal, c.request, bucketType.Linearizable), func(t *testing.T) {
-				r := newUpgraded(t, bucketType)
+				r := newTransactor(t, bucketType)
 				r.othersWrite(1)
 				r.interrupt(c.request)
 				r.want(c.refusal, c.request)
@@ -309,7 +297,7 @@ func TestARetryOfAHopelessRequestIsRefused(t *testing.T) {
 }
 
 func TestALowerLimitDoesNotRefuseAnEarlierAttempt(t *testing.T) {
-	r := newUpgraded(t, strictType())
+	r := newTransactor(t, strictType())
 	applied, open := keyedPut("applied", "mine"), keyedPut("open", "mine")
 	r.want("ok", applied)
 	r.holdBack(open)
@@ -319,7 +307,7 @@ func TestALowerLimitDoesNotRefuseAnEarlierAttempt(t *testing.T) {
 }
 
 func TestTheRefusalOfAPatchIsItsOutcome(t *testing.T) {
-	r := newUpgraded(t, strictType())
+	r := newTransactor(t, strictType())
 	patch := keyedPatch("key")
 	arrive := r.holdBack(patch)
 	r.want("not found", patch)
@@ -332,7 +320,7 @@ func TestTheRefusalOfAPatchIsItsOutcome(t *testing.T) {
 
 // A member of release 0.8 may have begun the request, and its attempt may still be applied.
 func TestARefusedConditionDoesNotSpeakForAnEarlierAttempt(t *testing.T) {
-	r := newUpgraded(t, strictType())
+	r := newTransactor(t, strictType())
 	claim := keyedPut("key", "mine")
 	claim.IfAbsent = true
 	r.interrupt(claim)
@@ -342,7 +330,7 @@ func TestARefusedConditionDoesNotSpeakForAnEarlierAttempt(t *testing.T) {
 }
 
 func TestAllOwnersForgetExpiredIDs(t *testing.T) {
-	r := newUpgraded(t, ordinaryType(replica.DataType{}))
+	r := newTransactor(t, ordinaryType(replica.DataType{}))
 	overwrite := &ringdv1.OverwriteRequest{Key: writersKey}
 	r.want("ok", keyedPut("key", "mine"))
 	r.want("ok", overwrite)
@@ -359,7 +347,7 @@ func TestAllOwnersForgetExpiredIDs(t *testing.T) {
 }
 
 func TestAnOrdinaryKeyRemembersARequestWithAnOpenAttempt(t *testing.T) {
-	r := newUpgraded(t, ordinaryType(replica.DataType{}))
+	r := newTransactor(t, ordinaryType(replica.DataType{}))
 	put := keyedPut("key", "mine")
 	var arrive func() error
 	r.around = func(write func() error) error { arrive = r.holdBack(put); return write() }
@@ -370,25 +358,8 @@ func TestAnOrdinaryKeyRemembersARequestWithAnOpenAttempt(t *testing.T) {
 	r.has("other")
 }
 
-func TestAttemptsAroundAnUpgradeCountOnceAtABusyKey(t *testing.T) {
-	for _, bucketType := range []replica.BucketType{strictType(), ordinaryType(replica.DataType{})} {
-		for _, wire := range []uint32{7, 8} {
-			r := newUpgraded(t, bucketType)
-			r.runRelease(wire)
-			put := keyedOverwrite(timedKey(r.now.Add(idempotency.ClockSkewMax/2), 7), "mine")
-			equal(t, "the first attempt", r.holdBack(put)(), nil)
-			r.runRelease(9)
-			for range idempotency.BusyKeyIDs + 1 {
-				r.want("ok", keyedOverwrite(timedKey(r.now, 7), "other"))
-			}
-			r.want("ok", put)
-			r.has("other")
-		}
-	}
-}
-
 func TestAFullKeyTakesACompareAndSet(t *testing.T) {
-	r := newUpgraded(t, strictType())
+	r := newTransactor(t, strictType())
 	unkeyed := keyedPut("", "other")
 	unkeyed.RequestId = nil
 	for range r.state.Settings.OnceIDsMax {
@@ -430,7 +401,7 @@ func TestABusyKeyStaysSmall(t *testing.T) {
 		"hyperloglog": {ordinaryType(replica.DataType{Kind: crdt.HyperLogLog, Precision: 10}), update(&ringdv1.Change{Change: &ringdv1.Change_Observe{Observe: []byte("v")}})},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newUpgraded(t, c.bucketType)
+			r := newTransactor(t, c.bucketType)
 			if c.bucketType.Linearizable {
 				r.want("ok", overwrite("first"))
 			}
@@ -446,7 +417,7 @@ func TestABusyKeyStaysSmall(t *testing.T) {
 				}
 				return bytes
 			}
-			first := bytesAfter(2*idempotency.BusyKeyIDs + 8)
+			first := bytesAfter(8)
 			if last := bytesAfter(*busyWrites); last > first {
 				t.Errorf("the key has grown from %d to %d bytes", first, last)
 			}

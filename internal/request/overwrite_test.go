@@ -9,7 +9,7 @@ import (
 
 // An overwrite works wherever a put does, whether the request or the bucket type says w=1.
 func TestOverwriteAtIsolatedOwner(t *testing.T) {
-	k := newOldKey(t, 11)
+	k := newOldKey(t)
 	overwrite := func(value string, o *ringdv1.WriteOptions) error {
 		r := &ringdv1.OverwriteRequest{Key: writersKey, Value: []byte(value), Options: o, RequestId: k.nextID()}
 		_, err := k.core.overwrite(t.Context(), r)

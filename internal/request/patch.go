@@ -102,14 +102,13 @@ func checkPatch(format replica.PatchFormat, text []byte, clusterState *state.Sta
 		if err := mergepatch.Check(text); err != nil {
 			return replica.Invalid("patch", "%v", err)
 		}
-		return clusterState.CheckPatches()
 	}
 	if format == replica.JSONPatch {
 		if _, err := jsonpatch.Parse(text); err != nil {
 			return replica.Invalid("patch", "%v", err)
 		}
 	}
-	return clusterState.CheckJSONPatches()
+	return nil
 }
 
 // patchReveals names the part of r that needs the grant to read, or returns "". The errors of a

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -12,6 +12,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -20,27 +21,20 @@ import (
 // partlyDown is a cluster with the service "s", in which all partitions but one may be down.
 type partlyDown struct {
 	*retrier
-	onlyUp      *ring.PartitionID
-	calls       []replica.Call
-	written     []replica.Key
-	receiptKeys map[replica.Key]bool
-	// recoversAtCall brings all partitions back while a call runs.
-	recoversAtCall bool
-	unreadable     map[replica.Key]bool
+	onlyUp     *ring.PartitionID
+	calls      []replica.Call
+	written    []replica.Key
+	unreadable map[replica.Key]bool
 }
 
-func newPartlyDown(t *testing.T, wire uint32) *partlyDown {
-	c := &partlyDown{retrier: newRetrier(t), receiptKeys: make(map[replica.Key]bool)}
-	c.restart(wire)
-	return c
-}
-
-func (c *partlyDown) restart(wire uint32) {
-	capabilities := state.CapabilitiesOf(wire).With(state.ServiceCapability("s", replica.DefaultBucketType))
-	c.state.Members[ownerIDs[0]] = state.Member{WireVersion: wire, Capabilities: capabilities}
+func newPartlyDown(t *testing.T) *partlyDown {
+	c := &partlyDown{retrier: newRetrier(t)}
+	m := c.state.Members[ownerIDs[0]]
+	m.Capabilities = m.Capabilities.With(state.ServiceCapability("s", replica.DefaultBucketType))
+	c.state.Members[ownerIDs[0]] = m
 	c.core = New(c, nil)
-	c.t.Cleanup(c.core.Close)
-	c.core.UpgradeTracker().Observe(c.state)
+	t.Cleanup(c.core.Close)
+	return c
 }
 
 func (c *partlyDown) loseAllBut(k replica.Key) { c.onlyUp = new(c.state.ObjectPartition(k)) }
@@ -51,8 +45,6 @@ func (c *partlyDown) Write(ctx context.Context, w replica.Write) (quorum.Result,
 	}
 	if w.Key.Type != state.FeedGroupsType {
 		c.written = append(c.written, w.Key)
-	} else {
-		c.receiptKeys[w.Key] = true
 	}
 	return c.retrier.Write(ctx, w)
 }
@@ -66,9 +58,6 @@ func (c *partlyDown) Get(ctx context.Context, g replica.Get) (quorum.Result, err
 
 func (c *partlyDown) Call(_ context.Context, call replica.Call) (replica.CallAnswer, error) {
 	c.calls = append(c.calls, call)
-	if c.recoversAtCall {
-		c.onlyUp = nil
-	}
 	return replica.CallAnswer{Body: []byte("1")}, nil
 }
 
@@ -87,8 +76,7 @@ func keyedInsertOf(n int, prefix string) proto.Message {
 }
 
 func TestAKeyedCallNeedsOnlyItsEntitysPartition(t *testing.T) {
-	c := newPartlyDown(t, 10)
-	c.core.UpgradeTracker().Learn(0)
+	c := newPartlyDown(t)
 	c.loseAllBut(calledEntity)
 	for range 2 {
 		for n := range 10 {
@@ -101,8 +89,7 @@ func TestAKeyedCallNeedsOnlyItsEntitysPartition(t *testing.T) {
 }
 
 func TestAKeyedInsertNeedsOnlyItsKeysPartition(t *testing.T) {
-	c := newPartlyDown(t, 10)
-	c.core.UpgradeTracker().Learn(0)
+	c := newPartlyDown(t)
 	for n := range 10 {
 		c.onlyUp = nil
 		c.want("ok", keyedInsertOf(n, "a"))
@@ -113,50 +100,29 @@ func TestAKeyedInsertNeedsOnlyItsKeysPartition(t *testing.T) {
 	equal(t, "the inserts", len(c.written), 10)
 }
 
-func TestReceiptsOutlastAChangeOfRelease(t *testing.T) {
-	for from, to := range map[uint32]uint32{9: 10, 10: 9} {
-		c := newPartlyDown(t, from)
-		for n := range 10 {
-			c.want("ok", keyedCall(n))
+// storeReceiptsAsRelease05 moves each receipt to its bare name, in place of the pointer.
+func (r *retrier) storeReceiptsAsRelease05() {
+	for home := range r.receiptKeys {
+		bare := home
+		var isHome bool
+		if bare.Key, _, isHome = strings.Cut(home.Key, "."); isHome {
+			receipt := must(r.owners.Get(r.t.Context(), replica.Get{Key: home})).Object.Siblings[0]
+			must(r.owners.Write(r.t.Context(), replica.Write{Key: bare, Value: receipt.Value, Request: checks.NewRequestID()}))
+			must(r.owners.Write(r.t.Context(), replica.Write{Key: home, Delete: true, Request: checks.NewRequestID()}))
 		}
-		c.restart(to)
-		for n := range 10 {
-			c.loseAllBut(calledEntity)
-			c.send(keyedCall(n)) // it may fail, but must not pass for a first attempt
-			c.onlyUp = nil
-			c.want("ok", keyedCall(n))
-		}
-		equal(t, "the calls", len(c.calls), 10)
 	}
 }
 
-func TestAReceiptWithoutAPointerOutlastsARollback(t *testing.T) {
-	c := newPartlyDown(t, 10)
-	c.core.UpgradeTracker().Learn(0)
-	c.loseAllBut(calledEntity)
-	for range 2 {
-		for n := range 10 {
-			c.want("ok", keyedCall(n))
-		}
-		c.onlyUp = nil
-		c.restart(9)
-	}
-	c.unreadable = maps.Clone(c.receiptKeys)
+func TestAReceiptUnderItsBareNameIsFound(t *testing.T) {
+	c := newPartlyDown(t)
 	for n := range 10 {
-		c.want("unavailable", keyedCall(n))
-	}
-	equal(t, "the calls", len(c.calls), 10)
-}
-
-func TestAMissedPointerIsWrittenBeforeTheAnswer(t *testing.T) {
-	c := newPartlyDown(t, 10)
-	c.core.UpgradeTracker().Learn(0)
-	c.recoversAtCall = true
-	for n := range 10 {
-		c.loseAllBut(calledEntity)
 		c.want("ok", keyedCall(n))
 	}
-	equal(t, "receipts and pointers", len(c.receiptKeys), 20)
+	c.storeReceiptsAsRelease05()
+	for n := range 10 {
+		c.want("ok", keyedCall(n))
+	}
+	equal(t, "the calls", len(c.calls), 10)
 }
 
 type loggedInAsAlice struct{ Caller }
@@ -164,7 +130,7 @@ type loggedInAsAlice struct{ Caller }
 func (loggedInAsAlice) User() string { return "alice" }
 
 func TestAKeyedCallKeepsItsUser(t *testing.T) {
-	c, request := newPartlyDown(t, 10), keyedCall(0)
+	c, request := newPartlyDown(t), keyedCall(0)
 	ctx := WithCaller(t.Context(), loggedInAsAlice{Program})
 	must((&call{core: c.core, caller: Program, op: must(operationOf(request)), ctx: ctx, request: request}).operate())
 	equal(t, "the user", c.calls[0].User, "alice")
@@ -178,7 +144,7 @@ func TestARetryWithAChangedUserIsNoDefiniteRefusal(t *testing.T) {
 		"accounts were disabled": {asAlice, anonymous},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newPartlyDown(t, 10)
+			c := newPartlyDown(t)
 			c.state.Accounts = &account.Set{Enabled: attempts.second == asAlice, Users: map[string]account.User{"admin": {}, "alice": {}, "bob": {}}}
 			send := func(ctx context.Context, request proto.Message) error {
 				_, err := (&call{core: c.core, caller: Program, op: must(operationOf(request)), ctx: ctx, request: request}).operate()

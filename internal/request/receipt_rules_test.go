@@ -1,7 +1,6 @@
 package request
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -9,14 +8,12 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/request/idempotency"
-	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
 
 func TestARetriedDeletionDeletesNothingNewer(t *testing.T) {
-	r := newUpgraded(t, ordinaryType(replica.DataType{}))
+	r := newTransactor(t, ordinaryType(replica.DataType{}))
 	r.want("ok", keyedPut("old", "old"))
 	put := keyedPut("key", "")
 	deletion := &ringdv1.DeleteRequest{Key: put.Key, RequestId: put.RequestId, Options: put.Options}
@@ -28,7 +25,7 @@ func TestARetriedDeletionDeletesNothingNewer(t *testing.T) {
 
 // A later id of the same series would make the key take the request for one that it has forgotten.
 func TestARequestKeepsItsIDIfItsReceiptMayBeStored(t *testing.T) {
-	r := newUpgraded(t, strictType())
+	r := newTransactor(t, strictType())
 	put := keyedPut("key", "mine")
 	r.interrupt(put)
 	r.othersWriteWithKeys("other")
@@ -38,7 +35,7 @@ func TestARequestKeepsItsIDIfItsReceiptMayBeStored(t *testing.T) {
 
 func TestAKeyFromTheFutureIsRememberedUntilItIsTooOld(t *testing.T) {
 	const ahead = idempotency.ClockSkewMax / 2
-	r := newUpgraded(t, strictType())
+	r := newTransactor(t, strictType())
 	r.want("ok", keyedPut(timedKey(r.now, 7), "first"))
 	r.now = r.now.Add(5 * idempotency.ClockSkewMax) // from now on, the ids come from a series
 	put := keyedPut(timedKey(r.now.Add(ahead), 7), "mine")
@@ -50,7 +47,7 @@ func TestAKeyFromTheFutureIsRememberedUntilItIsTooOld(t *testing.T) {
 }
 
 func TestARaisedWindowDoesNotCoverEarlierKeys(t *testing.T) {
-	r := newUpgraded(t, strictType())
+	r := newTransactor(t, strictType())
 	r.want("ok", keyedPut(timedKey(r.now, 7), "first"))
 	r.now = r.now.Add(5 * idempotency.ClockSkewMax) // from now on, the ids come from a series
 	earlier := keyedPut(timedKey(r.now, 7), "mine")
@@ -70,18 +67,18 @@ func TestARaisedWindowDoesNotCoverEarlierKeys(t *testing.T) {
 }
 
 func TestAnAttemptThatOutlastsItsReceiptIgnoresTheNextOne(t *testing.T) {
-	for name, meanwhile := range map[string]func(*upgraded) error{
-		"it is refused, and the same request has an open attempt": func(r *upgraded) error {
+	for name, meanwhile := range map[string]func(*transactor) error{
+		"it is refused, and the same request has an open attempt": func(r *transactor) error {
 			r.holdBack(keyedPut("key", "mine"))
 			return errBusy
 		},
-		"it is lost, and another request is applied": func(r *upgraded) error {
+		"it is lost, and another request is applied": func(r *transactor) error {
 			r.want("ok", keyedPut("key", "another"))
 			return errLost
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newUpgraded(t, strictType())
+			r := newTransactor(t, strictType())
 			r.around = func(func() error) error {
 				r.now = r.now.Add(r.state.Settings.OnceWindow + time.Hour)
 				return meanwhile(r)
@@ -92,7 +89,7 @@ func TestAnAttemptThatOutlastsItsReceiptIgnoresTheNextOne(t *testing.T) {
 }
 
 func TestAnAttemptStaysOpenAfterAnInternalError(t *testing.T) {
-	r := newUpgraded(t, strictType())
+	r := newTransactor(t, strictType())
 	put := keyedPut("key", "mine")
 	r.around = func(write func() error) error { return errors.Join(write(), errors.New("a fault")) }
 	r.want("internal error", put)
@@ -103,7 +100,7 @@ func TestAnAttemptStaysOpenAfterAnInternalError(t *testing.T) {
 
 // The stored key remembers that it has refused the id which the idempotency key encodes.
 func TestARefusedRequestSharesNoIDWithTheNextOne(t *testing.T) {
-	r := newUpgraded(t, strictType())
+	r := newTransactor(t, strictType())
 	key := timedKey(r.now, 7)
 	r.holdBack(keyedPatch(key))
 	r.want("not found", keyedPatch(key))
@@ -111,35 +108,19 @@ func TestARefusedRequestSharesNoIDWithTheNextOne(t *testing.T) {
 	r.has("mine")
 }
 
-func TestAnAttemptFromBeforeReceiptsDoesNotFailItsOwnCondition(t *testing.T) {
-	r := newUpgraded(t, strictType())
-	r.runRelease(7)
-	claim := r.swap(timedKey(r.now, 7), "mine")
-	r.want("ok", claim)
-	r.runRelease(9)
-	r.want("ok", claim)
-	equal(t, "the values", r.values(), "mine")
-}
-
-func TestNoPointerIsWrittenWhileAMemberCannotFollowIt(t *testing.T) {
-	c := newPartlyDown(t, 9)
-	c.want("ok", keyedCall(0))
-	equal(t, "receipts and pointers", len(c.receiptKeys), 1)
-}
-
 func TestAPointerReplacesNoReceiptOfAnEarlierRelease(t *testing.T) {
 	t.Run("another request", func(t *testing.T) {
-		c := newPartlyDown(t, 9)
+		c := newPartlyDown(t)
 		c.want("ok", keyedInsertOf(0, "a"))
-		c.restart(10)
+		c.storeReceiptsAsRelease05()
 		c.want("invalid", keyedInsertOf(0, "b"))
 	})
 	t.Run("a refusal", func(t *testing.T) {
-		r := newUpgraded(t, strictType())
+		r := newTransactor(t, strictType())
 		refused := keyedTransaction("key", "mine")
 		r.want("ok", refused)
+		r.storeReceiptsAsRelease05()
 		r.want("ok", keyedPut("other", "{}"))
-		r.runRelease(10)
 		r.want("ok", refused)
 		r.has("{}")
 	})
@@ -147,7 +128,7 @@ func TestAPointerReplacesNoReceiptOfAnEarlierRelease(t *testing.T) {
 
 // Nobody can tell whether the receipt of such a key has expired.
 func TestAKeyThatIsOlderThanTheWindowIsRefusedWithoutATrace(t *testing.T) {
-	c := newPartlyDown(t, 10)
+	c := newPartlyDown(t)
 	insert := keyedInsertOf(0, "a").(*ringdv1.InsertRequest)
 	insert.RequestId = keyedPut(timedKey(c.now.Add(-c.state.Settings.OnceWindow-time.Minute), 7), "").RequestId
 	c.want("invalid", insert)
@@ -156,38 +137,31 @@ func TestAKeyThatIsOlderThanTheWindowIsRefusedWithoutATrace(t *testing.T) {
 
 // The receipt would lie where no later attempt looks for it.
 func TestACallOfAnUnknownServiceGetsNoReceipt(t *testing.T) {
-	c, request := newPartlyDown(t, 10), keyedCall(0).(*ringdv1.CallRequest)
+	c, request := newPartlyDown(t), keyedCall(0).(*ringdv1.CallRequest)
 	request.Service = "unknown"
 	c.want("invalid", request)
 	equal(t, "receipts and pointers", len(c.receiptKeys), 0)
 }
 
 func TestAPointerStaysWhileItsReceiptCannotBeRead(t *testing.T) {
-	c := newPartlyDown(t, 10)
+	c := newPartlyDown(t)
 	c.unreadable = make(map[replica.Key]bool)
 	for n := range 10 {
 		c.want("ok", keyedInsertOf(n, "a"))
 		for k := range c.receiptKeys {
 			c.unreadable[k] = strings.Contains(k.Key, ".") // a pointer has a bare name
 		}
-		c.want("unavailable", keyedInsertOf(n, "another request, with another home"))
+		c.send(keyedInsertOf(n, "another request, with another home")) // it may go on without a pointer
+		clear(c.unreadable)
+		inserts := len(c.written)
+		c.want("ok", keyedInsertOf(n, "a"))
+		equal(t, "the inserts after a retry", len(c.written), inserts)
 	}
-}
-
-func TestOldReceiptsAreExpectedAgainOnlyAfterARollback(t *testing.T) {
-	c := newPartlyDown(t, 10)
-	tracker := c.core.UpgradeTracker()
-	tracker.Learn(0)
-	tracker.Learn(time.Hour) // from a member that knows less
-	equal(t, "before the rollback", tracker.OldReceiptsFor(), 0)
-	c.runRelease(9)
-	tracker.Observe(c.state)
-	equal(t, "after the rollback", tracker.OldReceiptsFor() > c.state.Settings.OnceWindow, true)
 }
 
 // Each further series takes space in the key.
 func TestARetryOfAFinishedRequestUsesUpNoSeries(t *testing.T) {
-	r := newUpgraded(t, strictType())
+	r := newTransactor(t, strictType())
 	r.want("ok", keyedPut("key", "mine"))
 	first := r.written.Request
 	r.want("ok", keyedPut("key", "mine"))
@@ -197,7 +171,7 @@ func TestARetryOfAFinishedRequestUsesUpNoSeries(t *testing.T) {
 
 // A later id of the same series would make the key take the request for one that it has forgotten.
 func TestAnOvertakenRequestKeepsItsID(t *testing.T) {
-	r, put := newUpgraded(t, strictType()), keyedPut("key", "mine")
+	r, put := newTransactor(t, strictType()), keyedPut("key", "mine")
 	r.around = func(func() error) error {
 		r.holdBack(put)
 		r.around = func(func() error) error { return errLost }
@@ -211,53 +185,8 @@ func TestAnOvertakenRequestKeepsItsID(t *testing.T) {
 
 // Without a version to compare, only the id keeps a write from being applied twice.
 func TestAFullKeyRefusesAnExactlyOncePut(t *testing.T) {
-	r := newUpgraded(t, strictType())
+	r := newTransactor(t, strictType())
 	r.around = func(func() error) error { return replica.ReasonKeyFull.Errorf("is full") }
 	r.want(replica.KindOverloaded.String(), keyedPut("key", "mine"))
 	r.has("")
-}
-
-// hooked is a cluster in which a test can fail reads.
-type hooked struct {
-	*upgraded
-	onGet func(replica.Key) error
-}
-
-func newHooked(t *testing.T, bucketType replica.BucketType) *hooked {
-	r := &hooked{upgraded: newUpgraded(t, bucketType)}
-	r.onGet = func(replica.Key) error { return nil }
-	r.core = New(r, nil)
-	t.Cleanup(r.core.Close)
-	return r
-}
-
-func (r *hooked) Get(ctx context.Context, g replica.Get) (quorum.Result, error) {
-	if err := r.onGet(g.Key); err != nil {
-		return quorum.Result{}, err
-	}
-	return r.upgraded.Get(ctx, g)
-}
-
-// The element that can't be read may have an attempt from before the upgrade, under the key's own id.
-func TestAnUnreadableElementKeepsTheIDOfATimedKey(t *testing.T) {
-	r := newHooked(t, ordinaryType(replica.DataType{Kind: crdt.Set}))
-	r.state.Settings.OnceIDsMax = 2 // one id makes an element busy
-	add := func(key string, elements ...string) *ringdv1.UpdateRequest {
-		put := keyedPut(key, "")
-		request := &ringdv1.UpdateRequest{Key: put.Key, RequestId: put.RequestId, Options: put.Options}
-		for _, e := range elements {
-			request.Changes = append(request.Changes, &ringdv1.Change{Change: &ringdv1.Change_Add{Add: []byte(e)}})
-		}
-		return request
-	}
-	r.want("ok", add("earlier", "busy"))
-	r.onGet = func(k replica.Key) error {
-		if strings.Contains(k.Key, "unreadable") {
-			return errBusy
-		}
-		return nil
-	}
-	key := timedKey(r.now, 7)
-	r.want("ok", add(key, "busy", "unreadable"))
-	equal(t, "the id", r.written.Request, idInKey(key))
 }

@@ -8,7 +8,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/records"
@@ -79,8 +78,7 @@ func (e restoreExecutor) CanBundle(all []*ringdv1.Record) bool {
 
 // PutNewKeys implements records.Executor.
 func (e restoreExecutor) PutNewKeys(ctx context.Context, puts iter.Seq2[int, replica.Write], ended func(int, error)) {
-	clusterState := e.core.member.State()
-	o := &bundleBuilder{clusterState: clusterState, makesTables: clusterState.Has(state.CapabilityRedoRecords)}
+	o := &bundleBuilder{clusterState: e.core.member.State(), makesTables: true}
 	for i, w := range puts {
 		o.add(i, w)
 	}

@@ -55,13 +55,6 @@ func (s Session) Limits() (Limits, error) {
 	return Limits{set.KeyBytesMax, set.ValueBytesMax, set.MetadataBytesMax, set.BatchMax, set.BatchBytesMax}, nil
 }
 
-// TakesClientSeries reports whether all members know the request ids of package clientseries.
-func (s Session) TakesClientSeries() bool {
-	const sinceWireVersion = 11
-	clusterState, err := s.core.check.State()
-	return err == nil && clusterState.WireVersion() >= sinceWireVersion
-}
-
 // Do carries out a request that has one answer, and waits for it. The type of r selects the operation.
 func (s Session) Do(ctx context.Context, r proto.Message) (proto.Message, error) {
 	op, err := operationOf(r)

@@ -12,7 +12,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/format/counts"
 	"github.com/ringd/ringd/quorum"
@@ -367,18 +366,6 @@ func TestContextOfAMissingKeyMatchesWhileItIsMissing(t *testing.T) {
 	equal(t, "the same while the key has a value", replica.KindOf(put(ofNone)), replica.KindPrecondition)
 	remove()
 	equal(t, "the same when the tombstone that was read is gone", put(ofNone), nil)
-}
-
-// A member of an earlier release answers a read of an expired value with the context of that value.
-func TestContextOfAnExpiredValueMatchesDuringAnUpgrade(t *testing.T) {
-	w := newWriter(t, crdt.None, time.Minute)
-	older := w.state.Members[ownerIDs[0]]
-	older.WireVersion = 7
-	older.Capabilities = state.CapabilitiesOf(7)
-	w.state.Members[ownerIDs[1]] = older
-	written := must(w.core.put(t.Context(), &ringdv1.PutRequest{Key: writersKey}))
-	w.wait(2 * time.Minute)
-	must(w.putIfMatch(nil, written.Context, ringdv1.PutRequest_RETURN_NOTHING))
 }
 
 func TestExpiredSiblingsDontFillAKey(t *testing.T) {

@@ -12,10 +12,10 @@ import (
 )
 
 // returningValues is a cluster that answers a write with its value if it is asked to.
-type returningValues struct{ *upgraded }
+type returningValues struct{ *transactor }
 
 func (r returningValues) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
-	result, err := r.upgraded.Write(ctx, w)
+	result, err := r.transactor.Write(ctx, w)
 	if w.Return == replica.ReturnBody {
 		result.Object.Siblings = []causal.Sibling{{Value: w.Value}}
 	}
@@ -24,7 +24,7 @@ func (r returningValues) Write(ctx context.Context, w replica.Write) (quorum.Res
 
 // Each further series takes space in the key.
 func TestAStrictPutWithALargeAnswerUsesUpNoSeries(t *testing.T) {
-	r := newUpgraded(t, strictType())
+	r := newTransactor(t, strictType())
 	r.core = New(returningValues{r}, nil)
 	t.Cleanup(r.core.Close)
 	r.core.EnforceQuotas(roomyQuota{fullTypes{replica.DefaultBucketType}})

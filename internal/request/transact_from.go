@@ -28,9 +28,6 @@ func (c *Core) transactionFrom(ctx context.Context, r *ringdv1.TransactRequest) 
 	if err != nil {
 		return nil, err
 	}
-	if err := clusterState.CheckTransactions(); err != nil {
-		return nil, err
-	}
 	if err := checkItemCounts(r); err != nil {
 		return nil, err
 	}
@@ -58,7 +55,7 @@ func (c *Core) transactionFrom(ctx context.Context, r *ringdv1.TransactRequest) 
 		return nil, err
 	}
 	err = setTransactionOptions(t, r)
-	t.KeepsRefusal = t.Once && clusterState.KeepsOutcomes()
+	t.KeepsRefusal = t.Once
 	return t, err
 }
 
@@ -135,9 +132,6 @@ func (c *Core) transactionPatchFrom(ctx context.Context, r *ringdv1.PatchRequest
 	if r.IfMatch != nil || r.Options != nil || r.Return != ringdv1.PutRequest_RETURN_NOTHING || len(r.RequestId) > 0 {
 		return replica.Write{}, replica.Invalid("patch",
 			"can't have if_match, options, return or request_id in a transaction: use its conditions, its options and a get")
-	}
-	if err := c.member.State().CheckJSONPatches(); err != nil {
-		return replica.Write{}, err
 	}
 	return c.patchFrom(ctx, r)
 }

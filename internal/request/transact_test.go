@@ -24,6 +24,9 @@ func newRefuser(t *testing.T) *refuser {
 }
 
 func (r *refuser) Transact(_ context.Context, t *strict.Request) (strict.Result, error) {
+	if t.Once && r.isFull {
+		return strict.Result{}, errFull
+	}
 	if r.got = append(r.got, t); len(r.got) == 1 {
 		return strict.Result{}, errLost
 	}
@@ -40,13 +43,23 @@ func keyedDeletion(version uint64) *ringdv1.TransactRequest {
 	}
 }
 
-func TestARefusedTransactionSpeaksForOtherAttemptsOnlyIfItIsDecisive(t *testing.T) {
+func TestARefusedRetryOfATransactionSpeaksForOtherAttempts(t *testing.T) {
 	r := newRefuser(t)
 	r.want("unknown", keyedDeletion(0))
-	r.want("unknown", keyedDeletion(0))
+	r.want("ok", keyedDeletion(0))
 	equal(t, "the retry is exactly-once, under the same id", r.got[1].Once && r.got[1].ID == r.got[0].ID, true)
+	equal(t, "the key keeps the refusal of the retry", r.got[1].Repeated && r.got[1].KeepsRefusal, true)
+}
+
+func TestAtAFullKeyARefusedTransactionSpeaksForOtherAttemptsOnlyIfItIsDecisive(t *testing.T) {
+	r, indecisive := newRefuser(t), keyedDeletion(0)
+	r.isFull = true
+	indecisive.Options = nil
+	r.want("unknown", indecisive)
+	r.want("unknown", indecisive)
 
 	r = newRefuser(t)
+	r.isFull = true
 	r.want("unknown", keyedDeletion(7))
 	r.want("ok", keyedDeletion(7))
 	r.want("ok", keyedDeletion(7))
@@ -55,7 +68,7 @@ func TestARefusedTransactionSpeaksForOtherAttemptsOnlyIfItIsDecisive(t *testing.
 	equal(t, "an attempt counts toward once_ids_max", r.got[0].Once || r.got[1].Once, false)
 }
 
-func TestTransactionsNeedWritableTypesAndUpgradedMembers(t *testing.T) {
+func TestTransactionsNeedWritableTypes(t *testing.T) {
 	r, deletion := newRefuser(t), keyedDeletion(7)
 	deletion.RequestId = nil
 	for _, sharing := range []replica.Sharing{{ReadOnly: true}, {HomeElsewhere: true}} {
@@ -64,8 +77,6 @@ func TestTransactionsNeedWritableTypesAndUpgradedMembers(t *testing.T) {
 		r.state.BucketTypes[replica.DefaultBucketType] = bucketType
 		r.want(replica.KindInvalid.String(), deletion)
 	}
-	r.runRelease(7)
-	r.want(replica.KindUnavailable.String(), deletion)
 }
 
 // A key that has seen a request id takes a transaction with that id for a retry, and reports a commit.
@@ -73,7 +84,7 @@ func TestATransactionSharesNoIDWithAPutThatHasItsIdempotencyKey(t *testing.T) {
 	r, deletion, key := newRefuser(t), keyedDeletion(0), timedKey(time.Now(), 7)
 	deletion.RequestId = []byte(key)
 	r.want("unknown", deletion)
-	r.want("unknown", deletion)
+	r.want("ok", deletion)
 	equal(t, "the transaction has the id of the put", r.got[0].ID == idInKey(key), false)
 	equal(t, "the retry has the id of the first attempt", r.got[1].ID, r.got[0].ID)
 }

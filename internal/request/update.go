@@ -9,7 +9,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/keyio"
@@ -51,9 +50,6 @@ func (c *Core) updateFrom(ctx context.Context, r *ringdv1.UpdateRequest) (crdtUp
 	u.delivery = r.GetOptions().GetDelivery()
 	if u.clearR, err = clearQuorum(r, of.BucketType.Data.Kind); err != nil {
 		return u, err
-	}
-	if of.BucketType.Data.Kind == crdt.HyperLogLog && !c.member.State().Has(state.CapabilityHyperLogLogOnce) {
-		u.options.Once = false // older members can't deduplicate; a repeated add is harmless unless a clear came between
 	}
 	if u.options.Resent && (len(r.Changes) > 1 || cantBeResent(r.Changes[0])) {
 		// The coordinator can detect a duplicate only if the update changes a single element.

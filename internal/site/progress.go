@@ -72,9 +72,6 @@ func (s *Service) recordProgress() {
 			if newest.Ring.Epoch() != clusterState.Ring.Epoch() {
 				return state.Command{}, nil // a data loss may have invalidated the progress
 			}
-			for i := 0; i < len(notes) && !newest.Has(state.CapabilityRelayLag); i++ {
-				notes[i].Progress.Incoming.RelayLag = 0
-			}
 			return state.Command{NoteProgress: &notes}, nil
 		})
 	}

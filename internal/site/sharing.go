@@ -94,7 +94,6 @@ func adaptToSite(clusterState *state.State, t replica.BucketType, keepsN bool) r
 	for _, count := range []*replica.Count{&t.R, &t.W, &t.PR, &t.PW, &t.DW} {
 		*count = min(*count, replica.Count(t.N))
 	}
-	t.Ordered = t.Ordered && clusterState.Has(state.CapabilityOrdered)
 	t.Feed = replica.Feed{ID: rand.Uint64() | 1, Retention: cmp.Or(t.Feed.Retention, defaultRetention)}
 	// If the type needs a home (primary site), that is the site that first shared it, but only if it
 	// still has the type. Otherwise the site was rolled back to before the type existed, and has none

@@ -78,9 +78,6 @@ func (s *Service) mend(
 		return refusal("bucket type %q needs no mend: it is strict or replicated both ways, so a comparison fixes all differences",
 			r.BucketType)
 	}
-	if err := e.clusterState.CheckStandbys(); err != nil {
-		return err
-	}
 	err = s.dialAllCells(ctx, e, func(c *connection) error {
 		c.mend = pass.MendNow
 		if r.DryRun {
@@ -126,7 +123,7 @@ type comparisonParams struct {
 func (e linkEnd) comparisonParams() comparisonParams {
 	name := e.bucketType.Name
 	config := comparisonParams{asked: e.link.Types[name].CompareAsked}
-	config.counts = e.direction == inward && !e.bucketType.Linearizable && e.clusterState.Has(state.CapabilityStandbys)
+	config.counts = e.direction == inward && !e.bucketType.Linearizable
 	config.countsForeign = config.counts && !slices.ContainsFunc(e.clusterState.SitesOf(name), func(site string) bool {
 		return site != e.link.Site && e.clusterState.Links[site].Types[name].Direction.Receives
 	})

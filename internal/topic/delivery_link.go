@@ -79,7 +79,7 @@ func (h *Hub) sendDeliveries(ctx context.Context, o *deliveryLink, link Accepted
 		frame := new(peerpb.Deliveries)
 		h.mu.Lock()
 		frame.IsLate = o.mailbox.removed < o.acks.lateUpTo
-		first := h.takeLocked(o.mailbox, func(chunks []mailboxItem) { frame.Deliveries = deliveriesOf(chunks, o.acks.isSupported) })
+		first := h.takeLocked(o.mailbox, func(chunks []mailboxItem) { frame.Deliveries = deliveriesOf(chunks) })
 		if o.acks.asked < o.acks.wanted {
 			o.acks.asked = o.mailbox.removed
 			frame.Position = o.acks.asked
@@ -98,17 +98,17 @@ func (h *Hub) sendDeliveries(ctx context.Context, o *deliveryLink, link Accepted
 	}
 }
 
-// deliveriesOf returns the deliveries for a frame. With mayJoin, consecutive ordered messages of a topic
-// share one, which saves both members more time than the acknowledgements cost. Members of earlier
-// releases would not interleave such messages for overlapping subscriptions; see chunkMessagesMaxLocked.
-func deliveriesOf(chunks []mailboxItem, mayJoin bool) []*peerpb.Delivery {
+// deliveriesOf returns the deliveries for a frame. Consecutive ordered messages of a topic share one,
+// which saves both members more time than the acknowledgements cost. The receiver interleaves them
+// for overlapping subscriptions; see chunkMessagesMaxLocked.
+func deliveriesOf(chunks []mailboxItem) []*peerpb.Delivery {
 	var all []*peerpb.Delivery
 	for len(chunks) > 0 {
 		first := chunks[0]
 		r := first.chunk
 		messages := slices.Clip(r.Messages)
 		chunks = chunks[1:]
-		for mayJoin && len(chunks) > 0 && canJoin(first, chunks[0]) && len(messages)+len(chunks[0].chunk.Messages) <= MessagesMax {
+		for len(chunks) > 0 && canJoin(first, chunks[0]) && len(messages)+len(chunks[0].chunk.Messages) <= MessagesMax {
 			messages = append(messages, chunks[0].chunk.Messages...)
 			chunks = chunks[1:]
 		}
@@ -138,7 +138,6 @@ func canJoin(a, b mailboxItem) bool {
 func (h *Hub) applyInterests(o *deliveryLink, frame *peerpb.Interests) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	o.acks.isSupported = o.acks.isSupported || frame.Acknowledges
 	o.acks.record(frame.Acknowledged)
 	for _, change := range frame.Changes {
 		if err := h.applyLocked(o, change); err != nil {

@@ -86,7 +86,8 @@ func (src *sourceMember) recordChangeLocked(key interestKey, hasShrunk bool) {
 }
 
 // sendInterests sends all local subscriptions to the other member, and then keeps sending changes
-// to them. In between, it acknowledges the positions from the channel.
+// to them. In between, it acknowledges the positions from the channel. Each frame sets
+// Acknowledges, because a member of release 0.8 waits for acknowledgements only then.
 func (src *sourceMember) sendInterests(ctx context.Context, link DialedLink, queued <-chan uint64) error {
 	for {
 		changes, serial := src.takeChanges()

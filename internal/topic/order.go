@@ -105,8 +105,6 @@ func (h *Hub) giveUpOn(b *awaitedBatch) {
 // acknowledgementState is what a deliveryLink knows of the messages that its member has queued. Its numbers
 // are positions in the link's mailbox.
 type acknowledgementState struct {
-	// isSupported is false for a member of a release before 0.8, for which nobody waits.
-	isSupported bool
 	// wanted is the position of the last item that needs an acknowledgement. asked is the highest position
 	// that was sent, and acknowledged the highest that has come back.
 	wanted, asked, acknowledged uint64
@@ -153,10 +151,6 @@ func (a *acknowledgementState) endWaits(position uint64) {
 // postOrderedLocked posts an item to a link, and adds it to acks unless the member is late.
 func (h *Hub) postOrderedLocked(o *deliveryLink, it mailboxItem, acks *PendingAcks) {
 	a := &o.acks
-	if !a.isSupported {
-		h.postLocked(o.mailbox, it)
-		return
-	}
 	if a.probe != 0 {
 		h.postLocked(o.mailbox, it)
 		a.wanted = o.mailbox.end()

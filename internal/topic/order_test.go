@@ -131,19 +131,9 @@ func TestAMemberThatStaysSlowDelaysOnlyOnce(t *testing.T) {
 	})
 }
 
-func TestNobodyWaitsForAnOlderReleaseOrABrokenLink(t *testing.T) {
-	withThree(t, func(t *testing.T, a, b, c *node) {
-		b.hold(func(frame any) bool {
-			if f, ok := frame.(*peerpb.Interests); ok {
-				f.Acknowledges = false
-				f.Acknowledged = 0
-			}
-			return false
-		})
+func TestNobodyWaitsForABrokenLink(t *testing.T) {
+	withThree(t, func(t *testing.T, a, _, c *node) {
 		s := a.subscribe("t", "")
-		equal(t, "the wait for an older release", b.publishInOrder("t", "1"), 0)
-		equal(t, "its messages", drain(s), "1")
-
 		c.freeze()
 		time.AfterFunc(acknowledgeWithin/4, c.cut)
 		equal(t, "the wait for a link that breaks", c.publishInOrder("t", "2"), acknowledgeWithin/4)

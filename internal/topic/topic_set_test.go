@@ -18,27 +18,18 @@ func (n *node) overflowLinks(topic string) {
 }
 
 func TestABurstCausesGapsOnlyInTheTopicsThatLoseMessages(t *testing.T) {
-	for name, isOlder := range map[string]bool{"this release": false, "an older release": true} {
-		t.Run(name, func(t *testing.T) {
-			withThree(t, func(t *testing.T, a, b, _ *node) {
-				b.subscribe("burst", "")
-				quiet, dropped := b.subscribe("quiet", ""), b.subscribe("drop*", "")
-				thaw := a.hold(func(frame any) bool {
-					if f, ok := frame.(*peerpb.Deliveries); ok && isOlder {
-						f.Dropped = nil
-					}
-					return true
-				})
-				a.publish("burst", "in flight")
-				synctest.Wait()
-				a.publish("dropped", "1")
-				a.overflowLinks("burst")
-				thaw()
-				equal(t, "the topic that has lost a message", drain(dropped), ")")
-				equal(t, "the quiet topic has a gap", drain(quiet) == ")", isOlder)
-			})
-		})
-	}
+	withThree(t, func(t *testing.T, a, b, _ *node) {
+		b.subscribe("burst", "")
+		quiet, dropped := b.subscribe("quiet", ""), b.subscribe("drop*", "")
+		thaw := a.freeze()
+		a.publish("burst", "in flight")
+		synctest.Wait()
+		a.publish("dropped", "1")
+		a.overflowLinks("burst")
+		thaw()
+		equal(t, "the topic that has lost a message", drain(dropped), ")")
+		equal(t, "the quiet topic", drain(quiet), "")
+	})
 }
 
 func TestADropOfManyTopicsIsAGapForAll(t *testing.T) {

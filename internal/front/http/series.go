@@ -5,14 +5,11 @@ import "github.com/ringd/ringd/internal/clientseries"
 // This file offers exactly-once writes of strict keys without a receipt. The client takes its
 // idempotency keys from a series, and the stored key remembers the latest one.
 
-// A client begins no write of a series without this header. Otherwise it could lose an answer, and
-// then find no member that takes the retry.
+// headerSeries tells a client library that it may use series for a bucket type.
 var headerSeries = &responseHeader{
-	"Ringd-Series", "Present if the type is strict, and all members take idempotency keys of a series.",
+	"Ringd-Series", "Present if the type is strict, and so takes idempotency keys of a series.",
 }
 
-// A member of release 0.6 would take a key of a series for an ordinary one, and apply a retry again.
-// It refuses this header, so a client sends it with each attempt.
 var paramFirstAttempt = &param{
 	name:     "Ringd-First-Attempt",
 	isHeader: true,

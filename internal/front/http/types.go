@@ -94,7 +94,7 @@ func getBucketType(x *requestState) error {
 	if err != nil {
 		return err
 	}
-	if orZero(t.Strict) && x.session.TakesClientSeries() {
+	if orZero(t.Strict) {
 		x.set(headerSeries, "true")
 	}
 	return x.sendJSON(http.StatusOK, t)

@@ -14,8 +14,8 @@ var errNotAccepted = errors.New(`not removing old backups: a stored backup is mi
 // missing or corrupt backups at the backup location.
 func (r *backupRun) accepts() bool { return r.claimed.Accepted == r.claimed.Run }
 
-// hasToken reports whether this backup run was given a random token when it was claimed. If so, all
-// members run a release that can decode backup names and check results in the cluster state.
+// hasToken reports whether this backup run was given a random token when it was claimed. If so, the
+// cluster state accepts backup names and check results.
 func (r *backupRun) hasToken() bool { return r.claimed.Token != "" }
 
 func (r *backupRun) checksLocation() bool { return r.hasToken() && !r.accepts() }

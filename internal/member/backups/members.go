@@ -28,14 +28,11 @@ type backupWorkers struct {
 }
 
 // findMembers returns the members that will each back up their own partitions. It returns nil if
-// all data has to be read through this member instead: some member's release is too old, or some
-// partition has no owner that can write backups. An owner that does not answer is assumed to be
-// able to write them, so that a short outage does not cause this fallback.
+// all data has to be read through this member instead, because some partition has no owner that
+// can write backups. An owner that does not answer is assumed to be able to write them, so that a
+// short outage does not cause this fallback.
 func (r *backupRun) findMembers(ctx context.Context, h backupfile.Header, keyID string) vault.PieceWriters {
 	clusterState := r.config.Node.State()
-	if !clusterState.Has(state.CapabilityBackupPieces) {
-		return nil
-	}
 	m := &backupWorkers{run: r, bucketTypes: h.BucketTypes.Names(), unable: r.config.findUnable(ctx, keyID)}
 	for p := range h.Partitions {
 		if len(m.ableOwners(clusterState, p)) == 0 {

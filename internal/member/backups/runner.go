@@ -76,6 +76,8 @@ func (s *Service) claim(ctx context.Context) (_ state.Backups, ok bool) {
 			return state.Command{}, nil
 		}
 		claim := state.ClaimBackup{ID: s.config.Self, At: now.now.wall.UTC(), Run: b.Run, Reports: b.Reports}
+		// Apply refuses a token until every member has started with release 0.5 or later. Backups have
+		// to go on while such a member is down.
 		if now.clusterState.Has(state.CapabilityBackupChecks) {
 			claim.Token = rand.Text()
 		}

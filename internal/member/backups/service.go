@@ -144,9 +144,8 @@ func (s *Service) AskForBackup(
 				"no backup location is configured: start the members with --backup-to")
 		}
 		out.Run = clusterState.Backups.Run + 1
-		// While some members run an older release, stored backups are not checked, so --accept has no effect.
-		ask := state.AskBackup{Run: out.Run, Accept: r.GetAccept() && clusterState.Has(state.CapabilityBackupChecks)}
-		return state.Command{AskBackup: &ask}, cmp.Or(clusterState.CheckOwners(), clusterState.CheckBackups())
+		ask := state.AskBackup{Run: out.Run, Accept: r.GetAccept()}
+		return state.Command{AskBackup: &ask}, clusterState.CheckOwners()
 	})
 	if err != nil {
 		return nil, api.StatusOf(err)

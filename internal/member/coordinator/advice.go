@@ -2,29 +2,17 @@ package coordinator
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
-
-// These texts are part of the advice for owners that are slow, and for owners that are out of reach.
-// Releases up to 0.6 don't set Error.IsAdvised, and look for these texts instead.
-const (
-	adviceForSlow    = "a longer timeout helps"
-	adviceForMissing = "waiting longer does not help"
-)
-
-func isAdvised(e *replica.Error) bool {
-	return e.IsAdvised || strings.Contains(e.Message, adviceForSlow) || strings.Contains(e.Message, adviceForMissing)
-}
 
 // withAdvice adds advice for the user to e, the error of a request that got answers from too few
 // owners. The advice depends on whether the owners are slow or out of reach, which only the
 // coordinator knows. The error of a forwarded write keeps the advice that it has.
 func (c *Coordinator) withAdvice(e *replica.Error, v quorum.View) *replica.Error {
 	isOutage := e.Kind == replica.KindUnknown || e.Kind == replica.KindUnavailable
-	if e.Got >= e.Needed || e.Lasting || !isOutage || isAdvised(e) {
+	if e.Got >= e.Needed || e.Lasting || !isOutage || e.IsAdvised {
 		return e
 	}
 	// A member counts as reached only if gossip also sees it alive. Gossip notices a network
@@ -46,12 +34,13 @@ func (c *Coordinator) withAdvice(e *replica.Error, v quorum.View) *replica.Error
 	}
 	advised := *e
 	advised.IsAdvised = true
-	isolated := fmt.Sprintf("; this member reaches only %d of the %d owners, so %s", owners, len(v.Owners), adviceForMissing)
+	isolated := fmt.Sprintf("; this member reaches only %d of the %d owners, so waiting longer does not help",
+		owners, len(v.Owners))
 	switch {
 	case owners+fallbacks >= e.Needed && e.Kind == replica.KindUnavailable:
 		return e
 	case owners+fallbacks >= e.Needed:
-		advised.Message += "; if the owners are only slow, " + adviceForSlow
+		advised.Message += "; if the owners are only slow, a longer timeout helps"
 	case q.Linearizable:
 		advised.Message += isolated + ": a strict key needs a majority of them"
 	default:

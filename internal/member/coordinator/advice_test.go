@@ -15,11 +15,7 @@ func TestAnErrorIsAdvisedOnce(t *testing.T) {
 		t.Fatalf("%q has got no advice", plain)
 	}
 	reworded.Message = "other words"
-	ofRelease06 := *plain
-	ofRelease06.Message += "; if the owners are only slow, a longer timeout helps"
-	for _, e := range []*replica.Error{reworded, &ofRelease06} {
-		if got := r.withAdvice(e, quorum.View{}); got.Message != e.Message {
-			t.Errorf("%q has become %q", e, got)
-		}
+	if got := r.withAdvice(reworded, quorum.View{}); got.Message != "other words" {
+		t.Errorf("the advised error has become %q", got)
 	}
 }

@@ -101,8 +101,6 @@ func (c *transactionWatchCursor) checkState(clusterState *state.State) error {
 	switch {
 	case !clusterState.Settings.BackupWholeTransactions:
 		return refusal("the setting backup_whole_transactions is off")
-	case !clusterState.Has(state.CapabilityWholeTransactions):
-		return refusal("a member runs an earlier release")
 	case clusterState.Ring.Epoch().Compare(c.Epoch) < 0:
 		return replica.Errorf(replica.KindUnavailable,
 			"can't track transactions for the backup: the member does not know the latest ring yet")

@@ -83,7 +83,6 @@ func TestWhatMakesAGap(t *testing.T) {
 		{"too few owners", func(w *watched) { w.setOwners(a, c, b) }},
 		{"is a mirror", func(w *watched) { w.BucketTypes["t"] = mirror }},
 		{"was deleted", func(w *watched) { delete(w.BucketTypes, "t") }},
-		{"earlier release", func(w *watched) { w.Members[a] = state.Member{Capabilities: state.CapabilitiesOf(8)} }},
 	} {
 		w := newWatched(t)
 		w.down = a

@@ -116,16 +116,13 @@ func (r *Router) Start(c *client.Client, now *coordinator.TimeOfDay) {
 		Tracer:          r.config.Tracer,
 		Time:            now.Now,
 		Quotas:          r.config.Quotas,
-		Series:          r.series,
+		KeyedWindow:     r.keyedWindow,
 		SharesRequestID: r.sharesRequestID,
 		ActiveCallsMax:  r.config.ActiveCallsMax,
 	}))
 }
 
-func (r *Router) series() (keyedWindow time.Duration, isSupported bool) {
-	clusterState := r.config.Node.State()
-	return clusterState.Settings.OnceWindow, clusterState.Has(state.CapabilityCallSeries)
-}
+func (r *Router) keyedWindow() time.Duration { return r.config.Node.State().Settings.OnceWindow }
 
 // sharedIDsLeadMax is how far the time in the id of an exactly-once call may be ahead of the members' clocks.
 const sharedIDsLeadMax = time.Minute
@@ -234,9 +231,6 @@ func (r *Router) ReachesMajority(bucketType string, p ring.PartitionID) bool {
 func (r *Router) IsMirror(bucketType string) bool {
 	return r.config.Node.State().BucketTypes[bucketType].IsMirror()
 }
-
-// SupportsMessages implements entity.Router.
-func (r *Router) SupportsMessages() bool { return r.config.Node.State().Has(state.CapabilityMessages) }
 
 // KeyBytesMax implements entity.Router.
 func (r *Router) KeyBytesMax() int { return r.config.Node.State().Settings.KeyBytesMax }

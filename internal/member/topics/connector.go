@@ -5,7 +5,6 @@ import (
 	"log/slog"
 
 	"github.com/ringd/ringd/cluster"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/peer"
@@ -15,13 +14,11 @@ import (
 
 // Config holds the dependencies of a Connector.
 type Config struct {
-	Self  ring.MemberID
-	Node  *cluster.Node
-	Peers *peer.Transport
-	// Capabilities are those of this member.
-	Capabilities state.Capabilities
-	Memory       memory.Limits
-	TimeOfDay    func() clock.Span
+	Self      ring.MemberID
+	Node      *cluster.Node
+	Peers     *peer.Transport
+	Memory    memory.Limits
+	TimeOfDay func() clock.Span
 	// LossyChannels lists globs of channels whose subscribers are not warned of lost messages when a
 	// member is unreachable. See topic.Config.Lossy.
 	LossyChannels []string
@@ -36,14 +33,12 @@ type Connector struct {
 	hub    *topic.Hub
 	// earlierStarts is how many starts of the member were counted before this process began.
 	earlierStarts uint64
-	isSupported   bool
 }
 
 // New returns a connector with a new hub. It reads the count of the member's earlier starts, so
 // call it before config.Node starts.
 func New(config Config) *Connector {
 	c := &Connector{config: config, earlierStarts: config.Node.Starts()}
-	c.isSupported = config.Capabilities.Has(state.CapabilityTopics)
 	c.hub = topic.NewHub(topic.Config{
 		Memory: config.Memory, Logger: config.Logger, Starts: c.starts, Lossy: config.LossyChannels,
 		IsIsolated: config.Node.IsIsolated, TimeOfDay: config.TimeOfDay,
@@ -64,16 +59,11 @@ func (c *Connector) starts() (earlier, present uint64) {
 // Hub returns the member's hub.
 func (c *Connector) Hub() *topic.Hub { return c.hub }
 
-// IsSupported reports whether this member supports publish/subscribe topics. It does not if
-// --wire-max limits it to a version of the peer protocol that predates them.
-func (c *Connector) IsSupported() bool { return c.isSupported }
-
-// others returns the other members that support topics. The rest are left out, because no messages
-// can be published through them.
+// others returns the other members, except for those that are gone.
 func (c *Connector) others() map[ring.MemberID]topic.Member {
 	all := make(map[ring.MemberID]topic.Member)
 	for id, other := range c.config.Node.State().Members {
-		if id != c.config.Self && !other.Gone && other.Capabilities.Has(state.CapabilityTopics) {
+		if id != c.config.Self && !other.Gone {
 			all[id] = topic.Member{Name: other.Name, Starts: other.Starts}
 		}
 	}
@@ -87,7 +77,7 @@ func (c *Connector) Follow() { c.hub.SetMembers(c.others()) }
 // because waiting for them would only cause a delay.
 func (c *Connector) toNotify(isUp func(ring.MemberID) bool) (ids []ring.MemberID) {
 	for id := range c.others() {
-		if isUp(id) && c.IsSupported() {
+		if isUp(id) {
 			ids = append(ids, id)
 		}
 	}

@@ -82,7 +82,6 @@ func Merge(all []*ringdv1.TopResponse, by ringdv1.TopRequest_Order, limit int) *
 		t := make(rowsByID)
 		for _, one := range all {
 			for _, r := range list(one) {
-				r.WorkPerSecond = max(r.WorkPerSecond, r.RequestsPerSecond) // releases before 0.6 report no work
 				if sum, ok := t[r.Id]; ok {
 					addTo(sum, r)
 				} else {

@@ -56,7 +56,7 @@ func (l *Timeline) describe(call *vnodeCall) string {
 	case refused:
 		return fmt.Sprintf("%s: %v after %v", text, call.failure, rounded(took))
 	}
-	if call.spent == (replica.Spent{}) { // forwarded writes and earlier releases report no timings
+	if call.spent == (replica.Spent{}) { // forwarded writes report no timings
 		return fmt.Sprintf("%s: %v", text, rounded(took))
 	}
 	return fmt.Sprintf("%s: %v (queue %v, vnode %v, disk %v, network %v)", text, rounded(took),

@@ -15,8 +15,7 @@ const (
 // PageNames is how many key or bucket names a listing requests from an owner at a time.
 const PageNames = 500
 
-// A request_id whose length is in this range is an idempotency key. Members of earlier releases
-// reject any length other than 16, so they can't silently ignore an idempotency key.
+// A request_id whose length is in this range is an idempotency key. An ordinary id has 16 bytes.
 const (
 	IdempotencyKeyBytesMin = 32
 	IdempotencyKeyBytesMax = 255

@@ -30,9 +30,6 @@ func (s *Service) PollGroup(
 		if err != nil {
 			return err
 		}
-		if err := s.member.State().CheckPolls(); err != nil {
-			return err
-		}
 		poll.Source = sink.source
 		poll.User = groupUser(ctx, sink.source.Type, sink.source.Bucket)
 		var changes []*ringdv1.KeyChange

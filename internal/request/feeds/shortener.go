@@ -4,7 +4,6 @@ import (
 	"context"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/internal/format/position"
 	"github.com/ringd/ringd/replica"
@@ -26,20 +25,13 @@ type PositionShortener struct {
 	long     []*ringdv1.FeedPosition
 }
 
-// usesShortPositions reports whether the positions of a stream can be compacted. They can't in two cases:
-//   - The stream follows a collection, which lies in a single partition.
-//   - Some member runs a release that would refuse a compacted position.
-func (s *Service) usesShortPositions(source feed.Source) bool {
-	return source.Collection == "" && s.member.State().Has(state.CapabilityShortPositions)
-}
-
 // prepareShortener initializes a PositionShortener with the positions at which its stream resumes, both
 // as the reader has given them and decoded. It returns the source that the stream must read.
 func (s *Service) prepareShortener(
 	short *PositionShortener, source feed.Source, bookmark *feed.ShortPositionCodec,
 	given []*ringdv1.FeedPosition, from map[ring.PartitionID]replica.Position,
 ) (feed.Source, error) {
-	if !s.usesShortPositions(source) {
+	if source.Collection != "" { // a collection lies in one partition, so there is nothing to compact
 		short.long = given
 		return source, nil
 	}

@@ -54,8 +54,6 @@ type keyedAttempt struct {
 	isIDRefused bool
 	// needsRetry is set if an immediate retry would give a more definite answer.
 	needsRetry bool
-	// missingPointer is set if the attempt has gone on without the pointer to its receipt.
-	missingPointer *receiptPointer
 }
 
 // stepTimeMin is the minimum timeout for each step of an idempotent request, even after the
@@ -73,7 +71,7 @@ var errTooLate = &replica.Error{
 var errReceiptExpired = errors.New("recording the outcome: the idempotency receipt has expired")
 
 // runWithoutReceipt runs the request without recording its idempotency key. If that key is itself a
-// valid request id, it is used as the id, as members of earlier releases do.
+// valid request id, it is used as the id.
 func (a *keyedAttempt) runWithoutReceipt(ctx context.Context) (proto.Message, error) {
 	id := cmp.Or(a.key.id, checks.NewRequestID())
 	return a.run(ctx, a.request.copyWithID(id[:]))
@@ -114,7 +112,6 @@ func (a *keyedAttempt) runWithReceipt(ctx context.Context) (proto.Message, error
 	if err != nil {
 		return nil, err
 	}
-	defer a.retryPointer(ctx)
 	if begun.hasOutcome() {
 		return a.outcomeIn(ctx, begun)
 	}
@@ -210,7 +207,7 @@ func (a *keyedAttempt) firstReceipt(
 	ctx context.Context, earlier requestReceipt, fingerprint []byte, now time.Time,
 ) (r requestReceipt, err error) {
 	r = requestReceipt{Fingerprint: fingerprint, Open: 1}
-	a.chooseID(ctx, &r, earlier, now)
+	a.chooseID(&r, earlier, now)
 	ttl := a.service.member.State().Settings.OnceWindow
 	if a.key.isCurrent(now, ttl) {
 		// Keep the receipt until the idempotency key would be refused as too old.

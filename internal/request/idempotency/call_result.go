@@ -11,10 +11,7 @@ import (
 )
 
 // This file keeps the large results of calls under a quota out of their receipts. Such a receipt gets no
-// outcome, so a member of an earlier release leaves the retry to the entity, and never invents a result.
-
-// resultKeysWireVersion is the wire version from which members look for results outside their receipts.
-const resultKeysWireVersion = 11
+// outcome, so a retry looks for the result under a key of its own.
 
 // runCall runs and settles an attempt of a call, which has begun in the receipt at k.
 func (a *keyedAttempt) runCall(
@@ -38,7 +35,7 @@ func (a *keyedAttempt) runCall(
 		}
 	}
 	isLarge := err == nil && len(answer.(*ringdv1.CallResponse).Body) > smallAnswerBytesMax
-	if !isLarge || !a.op.IsUnderQuota() || a.service.member.State().WireVersion() < resultKeysWireVersion {
+	if !isLarge || !a.op.IsUnderQuota() {
 		return a.settle(ctx, k, begun, answer, err)
 	}
 	if hasOnlyRead {

@@ -22,8 +22,7 @@ type requestReceipt struct {
 	// ID is the request id of all attempts.
 	ID []byte `json:"id"`
 	// IsStrictOnce means that all attempts run as exactly-once writes to a strict key, whatever
-	// delivery the client asked for. The strict key then records the request's outcome. A member of an
-	// earlier release drops this field when it begins an attempt.
+	// delivery the client asked for. The strict key then records the request's outcome.
 	IsStrictOnce bool `json:"strict_once,omitempty"`
 	// Context covers the values that a deletion without a context of its own deletes.
 	Context []byte `json:"context,omitempty"`
@@ -53,7 +52,7 @@ type requestReceipt struct {
 
 const (
 	receiptFormat = 1
-	// pointerFormat makes a release before 0.6 refuse a retry whose receipt it would not find.
+	// pointerFormat marks a pointer: see requestReceipt.Home.
 	pointerFormat = 2
 )
 

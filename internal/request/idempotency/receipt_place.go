@@ -16,52 +16,45 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// This file puts a receipt into its *home*: a partition that its request needs anyway. Before
-// release 0.6, the receipt of a transaction, an insert or a call stayed under its bare name, in
-// any partition. That key now gets a *pointer* to the home.
+// This file puts a receipt into its *home*: a partition that its request needs anyway. A transaction,
+// an insert and a call name no stored key, so another request with the same idempotency key may have
+// another home. The receipt's bare name, in any partition, therefore gets a *pointer* to the home.
+// Releases before 0.6 stored the receipt itself there, and such a receipt stays in use.
 
-// pointerWithin is how long a request waits for its pointer if it can do without one.
+// pointerWithin is how long a request waits for its pointer before it goes on without one.
 const pointerWithin = 500 * time.Millisecond
 
 // place changes k from the receipt's bare name to the key that has the receipt, or is to get it.
 // isRefused is true if the request can only continue an earlier attempt.
 func (a *keyedAttempt) place(ctx context.Context, k *receiptKey, fingerprint []byte, isRefused bool) error {
-	s := a.service
-	clusterState := s.member.State()
+	clusterState := a.service.member.State()
 	if a.target.Key != "" {
 		k.moveTo(clusterState.Ring, clusterState.ObjectPartition(a.target))
 		return nil
 	}
-	s.upgrade.Observe(clusterState)
 	home, homeErr := a.home(ctx)
-	mayMove := homeErr == nil && clusterState.Has(state.CapabilityMovedReceipts)
-	isPointerOptional := mayMove && s.upgrade.OldReceiptsFor() == 0
+	hasHome := homeErr == nil
 	bare := *k
-	if isPointerOptional {
+	if hasHome {
 		bare.Deadline = keyio.Deadline(clock.Now().Add(pointerWithin))
 	}
 	var err error
-	if mayMove && !isRefused {
+	if hasHome && !isRefused {
 		err = a.pointTo(ctx, &bare, home, fingerprint)
 	} else {
 		err = bare.load(ctx)
 	}
 	switch isVacant := bare.stored.Expiry == 0; {
-	case err != nil && !isPointerOptional:
-		return noReceipt(err)
+	case hasHome && (err != nil || isVacant):
+		k.moveTo(clusterState.Ring, home)
 	case err != nil:
-		if !isRefused {
-			a.missingPointer = &receiptPointer{bare: *k, home: home, fingerprint: fingerprint}
-		}
-		k.moveTo(clusterState.Ring, home)
-	case isVacant && mayMove:
-		k.moveTo(clusterState.Ring, home)
-	case isVacant && homeErr != nil:
+		return noReceipt(err)
+	case isVacant:
 		return homeErr
 	case bare.stored.Home != nil:
 		k.moveTo(clusterState.Ring, *bare.stored.Home)
-	case homeErr == nil && bare.stored.isVoid():
-		// A member may have been rolled back since an attempt that could not write its pointer.
+	case hasHome && bare.stored.isVoid():
+		// An attempt that could not replace this void receipt with a pointer has gone on at home.
 		atHome := *k
 		atHome.moveTo(clusterState.Ring, home)
 		atHome.Deadline = a.stepEnd()
@@ -74,25 +67,6 @@ func (a *keyedAttempt) place(ctx context.Context, k *receiptKey, fingerprint []b
 	}
 	k.Deadline = a.stepEnd()
 	return nil
-}
-
-// receiptPointer has the arguments of pointTo.
-type receiptPointer struct {
-	bare        receiptKey
-	home        ring.PartitionID
-	fingerprint []byte
-}
-
-// retryPointer tries once more to write a pointer that the attempt has gone on without. Release 0.5
-// looks only under the bare name, and would take a retry for a first attempt.
-func (a *keyedAttempt) retryPointer(ctx context.Context) {
-	p := a.missingPointer
-	if p == nil || !a.hasTime() {
-		return
-	}
-	a.missingPointer = nil
-	p.bare.Deadline = keyio.Deadline(clock.Now().Add(min(pointerWithin, a.end.Left()/2)))
-	_ = a.pointTo(ctx, &p.bare, p.home, p.fingerprint) // the pointer is optional
 }
 
 // pointTo stores a pointer to home under a receipt's bare name. It replaces neither a receipt that is

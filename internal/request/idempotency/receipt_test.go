@@ -41,7 +41,6 @@ func TestPointerIsNotTakenForAReceipt(t *testing.T) {
 	if got, err := pointer.begin(nil, func() (requestReceipt, error) { return requestReceipt{Open: 1}, nil }); err == nil {
 		t.Errorf("an attempt has replaced the pointer with %+v", got)
 	}
-	// Releases before 0.6 read only format 1, and would take the pointer for a receipt without attempts.
 	if encoded := string(pointer.encode()); !strings.HasPrefix(encoded, `{"ringd_receipt":2,`) {
 		t.Errorf("the pointer is encoded as %s", encoded)
 	}

@@ -31,9 +31,6 @@ type Translator interface {
 	Translate(
 		ctx context.Context, r proto.Message, id causal.RequestID,
 	) (w replica.Write, primary replica.Key, err error)
-	// UpdateWrites returns one write for each CRDT element or field that r changes. It ignores
-	// errors, which the operation reports later.
-	UpdateWrites(ctx context.Context, r *ringdv1.UpdateRequest) []replica.Write
 	// Get carries out a read as if a client had sent it, without admission.
 	Get(ctx context.Context, r *ringdv1.GetRequest) (*ringdv1.GetResponse, error)
 	// Call carries out a call of a service. hasOnlyRead is true if the call has changed nothing, and its
@@ -64,7 +61,6 @@ type Service struct {
 	workers    *workpool.Pool
 	translator Translator
 	series     idseries.Pool
-	upgrade    UpgradeTracker
 }
 
 // New returns the Service of the member m.
@@ -73,9 +69,6 @@ func New(m Member, workers *workpool.Pool, t Translator) *Service {
 	s.series.IsKeyed = true
 	return s
 }
-
-// UpgradeTracker returns the tracker that the member has to keep current.
-func (s *Service) UpgradeTracker() *UpgradeTracker { return &s.upgrade }
 
 // Do runs one attempt of the request, or returns the outcome of an earlier attempt. The
 // account.Range names the request's bucket. HasKey must be true for the request.

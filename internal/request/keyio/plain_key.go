@@ -15,7 +15,7 @@ import (
 )
 
 // This file has helpers for read-modify-write operations. They send only plain reads and writes to
-// other members, so they work during a rolling upgrade.
+// other members.
 
 // PlainKey is a handle for a read-modify-write of a key that holds plain values (not a CRDT). The
 // write succeeds only if the key has not changed since the read.

@@ -58,8 +58,7 @@ func (s *Service) notesOn(
 	if !ok || !checks.May(ctx, account.List, t.Name, bucket) {
 		return nil
 	}
-	if !s.diagnoses.allow(diagnosisSubject{checks.UserOf(ctx), t.Name, bucket, index}) ||
-		clusterState.CheckAllHaveRanges() != nil {
+	if !s.diagnoses.allow(diagnosisSubject{checks.UserOf(ctx), t.Name, bucket, index}) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(diagnosisTimeout, timeLeft(ctx, timeout)/4))

@@ -77,9 +77,6 @@ func (s *Service) newRangeScan(ctx context.Context, r rangeRequest, q ordered.Qu
 	if err != nil {
 		return nil, err
 	}
-	if err := s.member.State().CheckAllHaveRanges(); err != nil { // BucketType may have fetched a newer state
-		return nil, err
-	}
 	if q.Type.Data.Kind != crdt.None {
 		// Require read access, because the returned cursor may reveal a removed element of a set.
 		if err := s.checkReveals(ctx, r, "a range of a data type"); err != nil {

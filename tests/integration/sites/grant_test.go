@@ -3,13 +3,16 @@ package sites_test
 import (
 	"context"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/member"
-	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/internal/site/home"
+	"github.com/ringd/ringd/ring"
 )
 
 // loneMember is a site whose release and cluster state a test can choose.
@@ -18,19 +21,22 @@ type loneMember struct {
 	t *testing.T
 }
 
-// startPair starts a home and its mirror, which speaks a version of the protocol between members.
-func startPair(t *testing.T, mirrorsWire int) (east, west loneMember) {
+// startPair starts a home and its mirror. The mirror applies the given commands before it is linked.
+func startPair(t *testing.T, atMirror ...state.Command) (east, west loneMember) {
 	t.Parallel()
-	start := func(version int) loneMember {
+	start := func() loneMember {
 		c := member.DefaultConfig()
-		c.DataDir, c.Name, c.BootstrapExpect, c.Partitions, c.Replicas, c.WireMax, c.StartWithin = t.TempDir(), "only", 1, 8, 1, version, time.Minute
+		c.DataDir, c.Name, c.BootstrapExpect, c.Partitions, c.Replicas, c.StartWithin = t.TempDir(), "only", 1, 8, 1, time.Minute
 		c.Listen, c.Gossip, c.HTTP, c.Logger = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", slog.New(slog.DiscardHandler)
 		m, err := member.Start(t.Context(), c)
 		must(t, err)
 		t.Cleanup(func() { must(t, m.Close()) })
 		return loneMember{m, t}
 	}
-	east, west = start(wire.VersionMax), start(mirrorsWire)
+	east, west = start(), start()
+	for _, c := range atMirror {
+		must(t, west.Apply(t.Context(), c))
+	}
 	must(t, errOf(east.Client().Admin().CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: strict("t")})))
 	link := &ringdv1.LinkSiteRequest{Site: "east", Addresses: []string{east.Endpoints().GRPC}, BucketTypes: []string{"t"}}
 	must(t, errOf(ringdv1.NewSitesClient(west.Client().Conn()).LinkSite(t.Context(), link)))
@@ -57,7 +63,7 @@ func (m loneMember) mustHave(key string) {
 }
 
 func TestGrantWhoseAnswerIsLost(t *testing.T) {
-	east, west := startPair(t, wire.VersionMax)
+	east, west := startPair(t)
 	grant := func() (demotedAt int64) {
 		was := east.State().BucketTypes["t"]
 		next := home.Answer(was.Sharing, west.State().ClusterID, home.Request{Grant: was.Sharing.DemotedAt})
@@ -77,7 +83,14 @@ func TestGrantWhoseAnswerIsLost(t *testing.T) {
 }
 
 func TestSiteWithoutTermsWaitsForTheLastWrites(t *testing.T) {
-	east, west := startPair(t, 7)
+	absent := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(absent.Close)
+	// This member of release 0.3 has not started since the upgrade.
+	down := state.Member{
+		ID: ring.MemberID{1}, Name: "down", GRPC: absent.Listener.Addr().String(), Weight: 1, Role: state.RoleGateway,
+		WireVersion: 7, Capabilities: state.CapabilitiesOf(7),
+	}
+	east, west := startPair(t, state.Command{AddMember: &state.AddMember{Member: down}})
 	east.writeAndDemote("last")
 	if kind := west.move(&ringdv1.PromoteSiteRequest{Accepts: forced}); kind != forced {
 		t.Errorf("a promotion without a grant is %v", kind)
