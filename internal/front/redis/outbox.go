@@ -63,7 +63,9 @@ func (o *outbox) setVersion(v resp.Version) {
 // add buffers r without blocking. The reply might stay in the buffer until o.flush is called.
 func (o *outbox) add(r resp.Reply) { o.addAfter(r, new(request.PendingAcks)) }
 
-// addAfter is like add, but r is written only after the wait for the acknowledgements, which it empties.
+// addAfter is like add, for the reply to a command that has published messages. The reply is held back
+// until the subscribers' members have acknowledged those messages, or that wait has timed out. addAfter
+// takes the messages over, and leaves published empty.
 func (o *outbox) addAfter(r resp.Reply, published *request.PendingAcks) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -78,7 +80,7 @@ func (o *outbox) addAfter(r resp.Reply, published *request.PendingAcks) {
 	o.share.force(len(last.bytes) - before)
 }
 
-// awaitsMessages reports whether the newest replies have to wait for published messages.
+// awaitsMessages reports whether the newest chunk of replies is held back by addAfter.
 func (o *outbox) awaitsMessages() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

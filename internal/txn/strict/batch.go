@@ -16,19 +16,23 @@ import (
 // A QueueingMember is a Member that has queues for transactions.
 type QueueingMember interface {
 	Member
-	// Queues returns the queue in which AwaitKeys waits, and one for transactions that only read.
+	// Queues returns the member's two queues. Writers wait in the first, as they do in AwaitKeys.
+	// Transactions that only read have the second, so that they never wait for a writer.
 	Queues() (writers, readers Queue)
 	// Deadline returns the request's deadline.
 	Deadline() time.Time
-	// HasLeft reports whether the request's caller has gone. Other requests call it too.
+	// HasLeft reports whether the client has canceled the request or disconnected. It must be safe for
+	// concurrent use, because the leader of a batch calls it for each follower.
 	HasLeft() bool
-	// Detached returns a Member with another deadline, which goes on if the request's caller leaves.
+	// Detached returns a Member for a read that serves a whole batch. Its requests end at the given
+	// deadline, and are not canceled if the leader's client disconnects.
 	Detached(deadline time.Time) (_ Member, cancel func())
 	// CountShared counts transactions that one read has answered together.
 	CountShared(transactions int)
 }
 
-// A Queue is a queue.Queue in which requests block. turns.Queues describes its methods.
+// A Queue orders the transactions that need the same keys. Await blocks a transaction until it leads a
+// batch, a leader has handled it, or its time is up. turns.Queues implements it, and describes the methods.
 type Queue interface {
 	Await(p *Place, deadline func(queue.Status) time.Time) queue.Status
 	End(leader *Place, alone, again []*Place)
@@ -38,7 +42,8 @@ type Queue interface {
 // A Place is a transaction's place in a Queue.
 type Place = queue.Request[replica.Key, *Queued]
 
-// Queued is a transaction in a Queue. While it follows, only the leader of its batch uses its fields.
+// Queued is a transaction in a Queue. While it is a follower in a batch, only the leader of that batch
+// may use its fields.
 type Queued struct {
 	transaction *transaction
 	member      QueueingMember
