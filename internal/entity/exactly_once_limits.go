@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/format/idseries"
+	"github.com/ringd/ringd/internal/clientseries"
 )
 
 // This file decides what an entity forgets of its exactly-once calls.
@@ -26,7 +26,7 @@ func classOf(id causal.RequestID) idClass {
 	switch {
 	case !id.IsInSeries():
 		return singleID
-	case idseries.IsKeyed(id):
+	case clientseries.IsKeyed(id):
 		return keyedID
 	}
 	return seriesID
@@ -151,7 +151,7 @@ func (t *logTrimmer) dropSuperseded() {
 		if c.class == singleID {
 			continue
 		}
-		name := idseries.Name(c.request)
+		name := clientseries.Name(c.request)
 		switch other := latest[name]; {
 		case other == nil:
 		case c.request.Supersedes(other.request):

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/format/idseries"
+	"github.com/ringd/ringd/internal/clientseries"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -32,11 +32,13 @@ func (l *busyLog) call(id causal.RequestID, answerBytes int) string {
 	return "ran"
 }
 
-func (l *busyLog) take(p *idseries.Pool) causal.RequestID { return p.Take("k", time.UnixMilli(l.now)) }
+func (l *busyLog) take(p *clientseries.Pool) causal.RequestID {
+	return p.Take("k", time.UnixMilli(l.now))
+}
 
 func TestABusyEntityKnowsTheOutcomeOfARetry(t *testing.T) {
 	for isKeyed, retryAfter := range map[bool]time.Duration{false: 4 * time.Minute, true: time.Hour} {
-		l, pool := &busyLog{now: 1 << 40}, &idseries.Pool{IsKeyed: isKeyed}
+		l, pool := &busyLog{now: 1 << 40}, &clientseries.Pool{IsKeyed: isKeyed}
 		lost, unanswered := l.take(pool), l.take(pool)
 		l.call(unanswered, 4000)
 		l.now += retryAfter.Milliseconds()
@@ -66,7 +68,7 @@ func TestAClockThatIsAheadFailsNoOtherCaller(t *testing.T) {
 // A record of release 0.5 has only the fields Calls and Forgotten.
 func TestNoCallRunsTwiceAcrossDowngradesAndRestores(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l, pools := &busyLog{now: 1 << 40}, []*idseries.Pool{nil, {}, {IsKeyed: true}}
+		l, pools := &busyLog{now: 1 << 40}, []*clientseries.Pool{nil, {}, {IsKeyed: true}}
 		var ran []causal.RequestID
 		var saved dedupLog
 		for n := range 30 {

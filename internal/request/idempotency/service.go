@@ -9,7 +9,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/account"
-	"github.com/ringd/ringd/internal/format/idseries"
+	"github.com/ringd/ringd/internal/clientseries"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/keyio"
 	"github.com/ringd/ringd/internal/request/workpool"
@@ -60,7 +60,7 @@ type Service struct {
 	keys       *keyio.KeyAccessor
 	workers    *workpool.Pool
 	translator Translator
-	series     idseries.Pool
+	series     clientseries.Pool
 }
 
 // New returns the Service of the member m.

@@ -1,5 +1,7 @@
 package imports
 
+import "slices"
+
 // coreRows are the rows of the layers from base to peer.
 var coreRows = []row{
 	{
@@ -111,9 +113,12 @@ var coreRows = []row{
 		within: []string{"replica/...", "ring/...", "causal/...", "crdt/..."},
 	},
 	{
-		folder: "internal/clientseries", pure: true, std: pureBans,
-		why:    "clientseries defines a form of request ids, which register recognises",
-		within: []string{"causal"},
+		folder: "internal/clientseries", pure: true,
+		// A Pool is shared, and names its series at random. register uses none.
+		std:     slices.DeleteFunc(slices.Clone(pureBans), func(b ban) bool { return b.path == "sync" || b.path == "crypto/rand" }),
+		why:     "clientseries makes the request ids of series for members and the client, and register recognises them",
+		within:  []string{"causal"},
+		outside: []string{xxhash},
 	},
 	{
 		folder: "register", pure: true, std: pureBans,
@@ -180,12 +185,6 @@ var coreRows = []row{
 		folder: "internal/format/counts", pure: true, std: pureBans,
 		why:    "counts translates quorums, for members and ringctl alike",
 		within: []string{"api/ringd/v1", "replica"},
-	},
-	{
-		folder:  "internal/format/idseries",
-		why:     "idseries makes the request ids of series, for members and the client alike",
-		within:  []string{"causal"},
-		outside: []string{xxhash},
 	},
 	{
 		folder: "internal/format/pageorder", pure: true, std: pureBans,

@@ -5,7 +5,7 @@ var servingRows = []row{
 	{
 		folder:  "client/...",
 		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
-		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/idreuse", "internal/base/exempt", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/format/idseries", "internal/format/knownerror", "internal/format/memberheader", "internal/format/pipewire", "internal/format/position", "internal/base/textfile", "internal/base/workers", "internal/format/lockrecord", "ring/...", "causal/..."},
+		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/idreuse", "internal/base/exempt", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/clientseries", "internal/format/knownerror", "internal/format/memberheader", "internal/format/pipewire", "internal/format/position", "internal/base/textfile", "internal/base/workers", "internal/format/lockrecord", "ring/...", "causal/..."},
 		outside: []string{grpc, protobuf, xsys, otel + "/trace", otel + "/attribute", otel + "/codes"},
 		tests:   []string{"devcluster"},
 	},
@@ -207,7 +207,7 @@ var servingRows = []row{
 		why: "idempotency wraps any operation, so it knows neither the table nor how an operation runs",
 		within: []string{
 			"api/ringd/v1", "causal", "cluster/account", "cluster/state", "crdt", "internal/base/clock",
-			"internal/format/callresult", "internal/format/counts", "internal/format/idseries", "internal/request/checks", "internal/request/keyio", "internal/request/workpool",
+			"internal/format/callresult", "internal/format/counts", "internal/clientseries", "internal/request/checks", "internal/request/keyio", "internal/request/workpool",
 			"internal/txn/strict", "quorum", "register", "replica", "ring",
 		},
 		outside: []string{protobuf, xxhash},
@@ -288,7 +288,7 @@ var servingRows = []row{
 		folder: "internal/entity", clock: true,
 		why: "entities reach their states through the client, like any program, and so need no protocol of their own",
 		within: []string{
-			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state", "internal/format/callresult", "internal/format/idseries", "internal/format/jsonscan", "internal/format/mailbox", "internal/base/idreuse", "internal/base/exempt",
+			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state", "internal/format/callresult", "internal/clientseries", "internal/format/jsonscan", "internal/format/mailbox", "internal/base/idreuse", "internal/base/exempt",
 			"internal/base/clock", "internal/base/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing", "internal/topic",
 		},
 		outside: []string{xxhash, xsync},

@@ -1,5 +1,3 @@
-// Package clientseries defines the request ids of the series that HTTP clients keep (see
-// [causal.NewSeries]). A write of a strict key under such an id needs no receipt.
 package clientseries
 
 import (
@@ -38,7 +36,7 @@ func Parse(key string) (causal.RequestID, bool) {
 	return id.Next(timed.Time()) // which also sets the checksum
 }
 
-// Has reports whether id belongs to a client's series.
+// Has reports whether id belongs to the series of an HTTP client.
 func Has(id causal.RequestID) bool {
 	return id[numberAt] == mark && id[numberAt+1] == mark && id.IsInSeries()
 }

@@ -1,6 +1,4 @@
-// Package idseries hands out request ids that belong to series (see [causal.NewSeries]). A key or an
-// entity remembers only the latest id of each series, however many requests it gets.
-package idseries
+package clientseries
 
 import (
 	"crypto/rand"
