@@ -3,11 +3,15 @@ package http
 import (
 	"bytes"
 	"cmp"
+	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"io"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -28,6 +32,14 @@ const (
 // narrowingFields are the fields of request bodies that restrict what a write replaces or deletes. A
 // null in one of them must not count as leaving it out.
 var narrowingFields = []string{"context", "if_match", "if_absent", "if_exists", "conditions", "fields"}
+
+// bodyOptions are the rules of encoding/json, with the errors of encoding/json/v2. Only those say where
+// a type's own UnmarshalJSON has failed.
+var bodyOptions = jsonv2.JoinOptions(
+	json.DefaultOptionsV1(),
+	json.ReportErrorsWithLegacySemantics(false),
+	jsonv2.RejectUnknownMembers(true),
+)
 
 // decodeBody decodes the JSON in the body. It refuses unknown and repeated fields, and a null in
 // narrowingFields.
@@ -52,9 +64,8 @@ func (x *requestState) decodeBody(into any) error {
 	if !grow(&x.bodyShare, 2*len(x.body)+values*valueBytes) {
 		return errNoMemoryForBody
 	}
-	d := json.NewDecoder(bytes.NewReader(x.body))
-	d.DisallowUnknownFields()
-	if err := d.Decode(into); err != nil {
+	d := jsontext.NewDecoder(bytes.NewBuffer(x.body), bodyOptions)
+	if err := jsonv2.UnmarshalDecode(d, into); err != nil {
 		return wrongJSON(err)
 	}
 	if len(bytes.TrimSpace(x.body[d.InputOffset():])) > 0 {
@@ -67,25 +78,53 @@ func (x *requestState) decodeBody(into any) error {
 	return nil
 }
 
-// wrongJSON converts an error from encoding/json into one that names JSON types instead of Go
-// types.
+// wrongJSON converts an error of the decoder into one that names JSON types instead of Go types.
 func wrongJSON(err error) error {
-	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		// The decoder's field path includes the Go names of embedded structs. Remove them: they are the
-		// only components with capital letters.
-		path := slices.DeleteFunc(strings.Split(e.Field, "."), func(name string) bool {
-			return name != strings.ToLower(name)
-		})
-		field := cmp.Or(strings.Join(path, "."), "body")
-		return replica.Invalid(field, "is a JSON %.40s: use the type %s", e.Value, jsonType(e.Type))
-	}
-	if e, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return replica.Invalid("body", "is not JSON at byte %d: %v", e.Offset, e)
+	if e, ok := errors.AsType[*jsonv2.SemanticError](err); ok {
+		return wrongField(e)
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return replica.Invalid("body", "is empty or cut short: send one JSON object")
 	}
-	return replica.Invalid("body", "%.200s", strings.TrimPrefix(err.Error(), "json: "))
+	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return replica.Invalid("body", "is not JSON at byte %d: %v", e.ByteOffset+1, e.Err)
+	}
+	return replica.Invalid("body", "%.200v", err)
+}
+
+// wrongField returns the error for valid JSON that does not fit the request.
+func wrongField(e *jsonv2.SemanticError) error {
+	if errors.Is(e.Err, jsonv2.ErrUnknownName) {
+		return replica.Invalid("body", "unknown field %.200q", e.JSONPointer.LastToken())
+	}
+	field := fieldAt(e.JSONPointer)
+	if corrupt, ok := errors.AsType[base64.CorruptInputError](e.Err); ok {
+		return replica.Invalid(field, "%v", corrupt)
+	}
+	given := strings.TrimSpace(kindNames[e.JSONKind] + " " + string(e.JSONValue))
+	return replica.Invalid(field, "is a JSON %.40s: use the type %s", given, jsonType(e.GoType))
+}
+
+// kindNames has the names of the JSON types, by the first character of a value.
+var kindNames = map[jsontext.Kind]string{
+	'n': "null", 't': "bool", 'f': "bool", '"': "string", '0': "number", '[': "array", '{': "object",
+}
+
+// fieldAt returns the name by which errors refer to a place in a request body, such as "items.key"
+// for /items/3/Key. It has neither positions in lists, nor the names that users give their metadata.
+func fieldAt(place jsontext.Pointer) string {
+	var path []string
+	for name := range place.Tokens() {
+		if _, err := strconv.Atoi(name); err == nil {
+			continue
+		}
+		name = strings.ToLower(name)
+		path = append(path, name)
+		if name == "metadata" {
+			break
+		}
+	}
+	return cmp.Or(strings.Join(path, "."), "body")
 }
 
 // jsonType returns the JSON Schema type name for the Go type t.
