@@ -207,3 +207,11 @@ func TestContentHash(t *testing.T) {
 	s.Accounts = new(account.Set)
 	wantEqual(t, "hash with an empty field", contentHash(s), "674d8192d3e02127a7b960ba575d9b59")
 }
+
+// Versions of Go escape some strings differently, such as those that are not UTF-8. The pinned hash is
+// the one that Go 1.26, which builds release 0.8, computes.
+func TestContentHashOfEscapedText(t *testing.T) {
+	s := must(state.Decode(must(os.ReadFile("state/testdata/state-moving.v3.json"))))
+	s.ClusterID = "\xff\ufffd<&>\u2028\b\f\x7f😀"
+	wantEqual(t, "hash", contentHash(s), "d50f356d88bc51e3be8b38ad165c35b4")
+}
