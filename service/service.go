@@ -3,8 +3,6 @@ package service
 import (
 	"cmp"
 	"context"
-	"encoding"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -12,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/format/jsonscan"
 )
 
 // Service is a service whose entities have a state of type S. Add its handlers before a member
@@ -66,11 +65,7 @@ func Strict[S any](name string, o Options) *Service[S] {
 
 // hidesAllFields reports whether t is a struct that has fields, none of which encoding/json would encode.
 func hidesAllFields(t reflect.Type) bool {
-	if t.Kind() != reflect.Struct || t.NumField() == 0 {
-		return false
-	}
-	switch reflect.New(t).Interface().(type) {
-	case json.Marshaler, encoding.TextMarshaler:
+	if t.Kind() != reflect.Struct || t.NumField() == 0 || jsonscan.EncodesItself(t) {
 		return false
 	}
 	return !slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported)

@@ -3,9 +3,12 @@ package entity
 import (
 	"encoding"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"reflect"
 	"slices"
 	"time"
+
+	"github.com/ringd/ringd/internal/format/jsonscan"
 )
 
 // checkLoadable returns an error unless an entity could load the encoded state. encoding/json writes
@@ -66,8 +69,8 @@ func isAlwaysLoadable(t reflect.Type, outer ...reflect.Type) bool {
 // hasOwnEncoding reports whether encoding/json calls a method of t.
 func hasOwnEncoding(t reflect.Type) bool {
 	switch reflect.New(t).Interface().(type) {
-	case json.Marshaler, json.Unmarshaler, encoding.TextMarshaler, encoding.TextUnmarshaler:
+	case json.Unmarshaler, jsonv2.UnmarshalerFrom, encoding.TextUnmarshaler:
 		return true
 	}
-	return false
+	return jsonscan.EncodesItself(t)
 }

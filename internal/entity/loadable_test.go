@@ -3,6 +3,7 @@ package entity
 import (
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"reflect"
 	"strings"
@@ -20,6 +21,16 @@ func (writeOnly) MarshalText() ([]byte, error) { return []byte("text"), nil }
 type panicsWhenRead struct{}
 
 func (*panicsWhenRead) UnmarshalJSON([]byte) error { panic("the decoder panics") }
+
+// appendOnly and neverStreamed have only the methods that encoding/json shares with encoding/json/v2.
+type (
+	appendOnly    int
+	neverStreamed struct{}
+)
+
+func (appendOnly) AppendText(b []byte) ([]byte, error) { return append(b, "text"...), nil }
+
+func (*neverStreamed) UnmarshalJSONFrom(*jsontext.Decoder) error { return errors.New("can't be read") }
 
 type nested []nested
 
@@ -65,7 +76,10 @@ func TestAStateThatCantBeLoadedIsNotStored(t *testing.T) {
 	refuses(t, []writeOnly{1})
 	refuses(t, map[writeOnly]int{1: 1})
 	refuses(t, map[*time.Time]int{nil: 1})
+	refuses(t, map[*writeOnly]int{new(writeOnly): 1})
 	refuses(t, new(panicsWhenRead))
+	refuses(t, []appendOnly{1})
+	refuses(t, new(neverStreamed))
 	refuses(t, struct{ *diary }{&diary{Notes: []string{"a"}}})
 	var deep nested
 	for range 9999 { // too deep only within its record

@@ -3,7 +3,8 @@ package jsonscan
 import (
 	"cmp"
 	"encoding"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"reflect"
 	"slices"
 	"strings"
@@ -11,11 +12,14 @@ import (
 )
 
 // typeLayout describes how encoding/json maps JSON fields and elements onto a Go type. It is nil
-// for a type that implements json.Unmarshaler.
+// for a type that decodes itself from JSON.
 type typeLayout struct {
 	kind reflect.Kind
 	// encodesItself is true if the type has a method that encodes it.
 	encodesItself bool
+	// takesAnyName is true for a struct that embeds a map or a jsontext.Value, which gets the fields
+	// with other names.
+	takesAnyName bool
 	// omitted has the Go names of a struct's fields with the tag `json:"-"`.
 	omitted []string
 	// fields lists the fields of a struct. Fields of embedded structs come last, because outer fields
@@ -62,17 +66,14 @@ func layoutOf(t reflect.Type) *typeLayout {
 // type does not cause an endless loop.
 func newLayout(t reflect.Type, begun map[reflect.Type]*typeLayout) *typeLayout {
 	t = withoutPointers(t)
-	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
+	switch reflect.New(t).Interface().(type) {
+	case json.Unmarshaler, json.UnmarshalerFrom:
 		return nil
 	}
 	if l, ok := begun[t]; ok {
 		return l
 	}
-	l := &typeLayout{kind: t.Kind()}
-	switch reflect.New(t).Interface().(type) {
-	case json.Marshaler, encoding.TextMarshaler:
-		l.encodesItself = true
-	}
+	l := &typeLayout{kind: t.Kind(), encodesItself: EncodesItself(t)}
 	begun[t] = l
 	switch t.Kind() {
 	case reflect.Interface:
@@ -80,31 +81,47 @@ func newLayout(t reflect.Type, begun map[reflect.Type]*typeLayout) *typeLayout {
 	case reflect.Slice, reflect.Array, reflect.Map:
 		l.element = newLayout(t.Elem(), begun)
 	case reflect.Struct:
-		l.fields, l.omitted = fieldsOf(t, begun)
+		l.addFields(t, begun)
 	}
 	return l
 }
 
-func fieldsOf(t reflect.Type, begun map[reflect.Type]*typeLayout) (fields []field, omitted []string) {
+// addFields adds the fields of the struct type t, and of the structs that it embeds.
+func (l *typeLayout) addFields(t reflect.Type, begun map[reflect.Type]*typeLayout) {
 	structs := []reflect.Type{t} // a work list; embedded structs are appended to it
 	for i := 0; i < len(structs); i++ {
 		for f := range structs[i].Fields() {
 			tag := f.Tag.Get("json")
-			name, _, _ := strings.Cut(tag, ",")
+			name, options, _ := strings.Cut(tag, ",")
 			inner := withoutPointers(f.Type)
-			isEmbedded := f.Anonymous && inner.Kind() == reflect.Struct
+			isStruct := inner.Kind() == reflect.Struct
+			isGoEmbedded := f.Anonymous && isStruct
+			hasEmbedTag := name == "" && slices.Contains(strings.Split(options, ","), "embed")
 			switch {
 			case tag == "-":
-				omitted = append(omitted, f.Name)
-			case !f.IsExported() && !isEmbedded:
-			case name != "" || !isEmbedded:
-				fields = append(fields, field{cmp.Or(name, f.Name), newLayout(inner, begun), f.Type.Kind() == reflect.Struct})
-			case !slices.Contains(structs, inner):
-				structs = append(structs, inner)
+				l.omitted = append(l.omitted, f.Name)
+			case !f.IsExported() && !isGoEmbedded:
+			case hasEmbedTag && (inner.Kind() == reflect.Map || inner == reflect.TypeFor[jsontext.Value]()):
+				l.takesAnyName = true
+			case isStruct && name == "" && (isGoEmbedded || hasEmbedTag):
+				if !slices.Contains(structs, inner) {
+					structs = append(structs, inner)
+				}
+			default:
+				l.fields = append(l.fields,
+					field{cmp.Or(name, f.Name), newLayout(inner, begun), f.Type.Kind() == reflect.Struct})
 			}
 		}
 	}
-	return fields, omitted
+}
+
+// EncodesItself reports whether encoding/json calls a method of t to encode it.
+func EncodesItself(t reflect.Type) bool {
+	switch reflect.New(t).Interface().(type) {
+	case json.Marshaler, json.MarshalerTo, encoding.TextMarshaler, encoding.TextAppender:
+		return true
+	}
+	return false
 }
 
 func withoutPointers(t reflect.Type) reflect.Type {

@@ -19,7 +19,8 @@ import (
 // fields. If the struct is gone, so are its unknown fields. But if another struct of its type is new
 // or has changed, it may be the same one, and KeepUnknown returns an error.
 //
-// A field with the tag `json:"-"` counts as known. So does all that a type encodes or decodes itself.
+// A field with the tag `json:"-"` counts as known. So does all that a type encodes or decodes itself,
+// and all that goes into a map with the tag `json:",embed"`.
 func KeepUnknown(stored, before, after []byte, v any) ([]byte, error) {
 	k := fieldKeeper{lost: make(map[*typeLayout]string), changed: make(map[*typeLayout]bool)}
 	kept := k.value(layoutOf(reflect.TypeOf(v)), stored, before, after)
@@ -106,7 +107,7 @@ func (k *fieldKeeper) splitFields(l *typeLayout, stored []byte) (known map[strin
 			k.err = fmt.Errorf("two stored fields match the field %q, because encoding/json ignores case", f.name)
 		case isKnown:
 			known[f.name] = m.value
-		case !isOmitted:
+		case !isOmitted && !l.takesAnyName:
 			unknown = append(unknown, m)
 		}
 	}

@@ -2,6 +2,8 @@ package jsonscan
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"strings"
 	"testing"
 	"time"
@@ -25,6 +27,23 @@ func (s *selfDecoded) UnmarshalJSON(src []byte) error {
 	return err
 }
 
+// selfStreamed is like selfDecoded, with the method of encoding/json/v2.
+type selfStreamed struct{ New int }
+
+func (s *selfStreamed) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	return jsonv2.UnmarshalDecode(d, (*selfDecoded)(s))
+}
+
+// openEnded keeps the fields with other names in a map.
+type openEnded struct {
+	Item keptItem       `json:",embed"`
+	Rest map[string]int `json:",embed"`
+}
+
+type flattened struct {
+	Item keptItem `json:",embed"`
+}
+
 type keptState struct {
 	keptBase
 	Inline  keptItem            `json:",omitzero"`
@@ -33,6 +52,9 @@ type keptState struct {
 	List    []keptItem          `json:",omitempty"`
 	Array   [2]keptItem         `json:",omitzero"`
 	Own     selfDecoded         `json:",omitzero"`
+	Stream  selfStreamed        `json:",omitzero"`
+	Open    openEnded           `json:",omitzero"`
+	Flat    flattened           `json:",omitzero"`
 	Any     any                 `json:",omitempty"`
 	At      time.Time           `json:",omitzero"`
 	Retired struct{}            `json:"-"`
@@ -65,6 +87,9 @@ func TestKeepUnknown(t *testing.T) {
 		"one of two alike":   {`{"List":[{"x":1},{"x":2}]}`, func(s *keptState) { s.List = s.List[1:] }, "differ only in unknown fields"},
 		"a field never set":  {`{"List":[{"n":1,"x":"","y":{"z":0}}]}`, func(s *keptState) { s.List[0].N = 3 }, `{"List":[{"n":3}]}`},
 		"a type's own codec": {`{"Own":{"Old":1}}`, func(*keptState) {}, `{"Own":{"New":1}}`},
+		"a codec of v2":      {`{"Stream":{"Old":1}}`, func(*keptState) {}, `{"Stream":{"New":1}}`},
+		"an embed tag":       {`{"Flat":{"n":1,"x":1}}`, func(s *keptState) { s.Flat.Item.N = 2 }, `{"Flat":{"n":2,"x":1}}`},
+		"an embedded map":    {`{"Open":{"a":1,"b":2}}`, func(s *keptState) { delete(s.Open.Rest, "a") }, `{"Open":{"b":2}}`},
 		"an interface":       {`{"Any":{"a":1,"b":2}}`, func(s *keptState) { delete(s.Any.(map[string]any), "a") }, `{"Any":{"b":2}}`},
 		"a cleared time":     {`{"At":"2020-01-01T00:00:00Z"}`, func(s *keptState) { s.At = time.Time{} }, `{}`},
 	} {
