@@ -1,6 +1,7 @@
 // Package jsonscan splits valid JSON into its values, finds duplicate fields, and keeps unknown ones.
 // Its functions may panic on input that encoding/json has not accepted. They are faster than
-// encoding/json because they don't revalidate each value at every level of nesting.
+// encoding/json/jsontext, because they don't revalidate each value at every level of nesting. Unlike its
+// check for duplicates, CheckFields also leaves alone what is inside a user's value.
 package jsonscan
 
 import "bytes"

@@ -39,6 +39,8 @@ var bodyOptions = jsonv2.JoinOptions(
 	json.DefaultOptionsV1(),
 	json.ReportErrorsWithLegacySemantics(false),
 	jsonv2.RejectUnknownMembers(true),
+	// Invalid bytes would become U+FFFD, so the request could write to the wrong key.
+	jsontext.AllowInvalidUTF8(false),
 )
 
 // decodeBody decodes the JSON in the body. It refuses unknown and repeated fields, and a null in
@@ -48,14 +50,7 @@ func (x *requestState) decodeBody(into any) error {
 	if err != nil {
 		return err
 	}
-	shape, isUnicode := measureJSON(x.body)
-	if !isUnicode {
-		// encoding/json would replace the invalid bytes with U+FFFD, so the request could write to the
-		// wrong key.
-		return replica.Invalid("body",
-			"has a string that is not UTF-8, or half a surrogate pair: give such bytes in base64, in the field that ends in _b64")
-	}
-	values := shape.decoded
+	values := measureJSON(x.body).decoded
 	if most := limits.BatchMax*valuesPerItem + valuesSpare; values > most {
 		return replica.Invalid("body",
 			"has %d JSON values, above the limit of %d: a batch may have %d items (batch_max)",
@@ -66,7 +61,7 @@ func (x *requestState) decodeBody(into any) error {
 	}
 	d := jsontext.NewDecoder(bytes.NewBuffer(x.body), bodyOptions)
 	if err := jsonv2.UnmarshalDecode(d, into); err != nil {
-		return wrongJSON(err)
+		return wrongJSON(x.body, err)
 	}
 	if len(bytes.TrimSpace(x.body[d.InputOffset():])) > 0 {
 		return replica.Invalid("body", "has trailing data after byte %d: send one JSON object", d.InputOffset())
@@ -79,9 +74,13 @@ func (x *requestState) decodeBody(into any) error {
 }
 
 // wrongJSON converts an error of the decoder into one that names JSON types instead of Go types.
-func wrongJSON(err error) error {
+func wrongJSON(body []byte, err error) error {
 	if e, ok := errors.AsType[*jsonv2.SemanticError](err); ok {
 		return wrongField(e)
+	}
+	if json.Valid(body) { // which ignores the encoding of strings
+		return replica.Invalid("body",
+			"has a string that is not UTF-8, or half a surrogate pair: give such bytes in base64, in the field that ends in _b64")
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return replica.Invalid("body", "is empty or cut short: send one JSON object")

@@ -3,6 +3,7 @@ package http
 import (
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/replica"
@@ -60,11 +61,11 @@ const (
 // It ignores the content type, because many clients store JSON without declaring it. Newlines are
 // harmless in server-sent events, because the encoder removes the white space between tokens.
 func isPortableJSON(value []byte) bool {
-	if !json.Valid(value) {
+	if !jsontext.Value(value).IsValid(jsontext.AllowDuplicateNames(true)) {
 		return false
 	}
-	shape, isUnicode := measureJSON(value)
-	return isUnicode && shape.depth <= portableDepthMax && shape.digits <= portableDigitsMax
+	shape := measureJSON(value)
+	return shape.depth <= portableDepthMax && shape.digits <= portableDigitsMax
 }
 
 // valueFields holds the alternative JSON fields in which a request can supply a value.

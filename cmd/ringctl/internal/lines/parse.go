@@ -1,9 +1,11 @@
 package lines
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"unicode/utf8"
@@ -110,10 +112,7 @@ func eachField(src []byte, take func(name string, raw []byte)) error {
 		var name, raw []byte
 		name, src = jsonscan.CutValue(src)
 		raw, src = jsonscan.CutValue(jsonscan.SkipSpace(jsonscan.SkipSpace(src)[1:])) // after the colon
-		field, err := text(name)
-		if err != nil {
-			return &Error{Message: err.Error()}
-		}
+		field, _ := text(name)                                                        // a name with half a surrogate pair is no reason to refuse a value
 		take(field, raw)
 		src = jsonscan.SkipSpace(src)
 		if src[0] == ',' {
@@ -140,6 +139,28 @@ func syntax(src []byte) error {
 		}
 	}
 	return &Error{Message: fmt.Sprintf("not JSON: %v, at byte %d", s, s.Offset)}
+}
+
+// unquote returns the text of a valid JSON value, which has to be a string. It refuses half a
+// surrogate pair, because nobody can know which bytes were meant.
+func unquote(raw json.RawMessage) (string, error) {
+	if raw.Kind() != '"' {
+		return "", errors.New("has to be a string")
+	}
+	s, err := text(raw)
+	if err != nil {
+		return "", errors.New(`has half a surrogate pair (\ud800 to \udfff): give the bytes in base64`)
+	}
+	return s, nil
+}
+
+// text decodes a valid JSON string. For half a surrogate pair, it returns U+FFFD and an error.
+func text(raw []byte) (string, error) {
+	if bytes.IndexByte(raw, '\\') < 0 {
+		return string(raw[1 : len(raw)-1]), nil
+	}
+	unquoted, err := jsontext.AppendUnquote(nil, raw)
+	return string(unquoted), err
 }
 
 // value parses one value and its attributes from the fields of a JSON object. The second argument
