@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/spf13/pflag"
@@ -55,11 +54,7 @@ func readYAML(path string) (map[string]yaml.Node, error) {
 		return nil, err
 	}
 	defer f.Close()
-	r, err := textfile.NewReader(f)
-	if err != nil {
-		return nil, err
-	}
-	text, err := io.ReadAll(r)
+	text, err := io.ReadAll(textfile.NewReader(f))
 	if err != nil {
 		return nil, err
 	}
@@ -69,27 +64,12 @@ func readYAML(path string) (map[string]yaml.Node, error) {
 	var found, more map[string]yaml.Node
 	documents := yaml.NewDecoder(bytes.NewReader(text))
 	if err := documents.Decode(&found); err != nil && !errors.Is(err, io.EOF) {
-		return nil, withLikelyCause(err, string(text))
+		return nil, err
 	}
 	if err := documents.Decode(&more); !errors.Is(err, io.EOF) {
 		return nil, errors.New("the file has several documents, with --- between them: put all settings into one")
 	}
 	return found, nil
-}
-
-// withLikelyCause adds a hint to a YAML syntax error if the text contains a typical copy-and-paste
-// artifact, such as a tab. The parser's errors don't name these.
-func withLikelyCause(err error, text string) error {
-	for _, cause := range []struct{ mark, says string }{
-		{"\u00a0", "a no-break space, as text copied from a web page: type an ordinary one"},
-		{"```", "the fence of a block of Markdown: remove it"},
-		{"\t", "a tab: indent with spaces"},
-	} {
-		if before, _, ok := strings.Cut(text, cause.mark); ok {
-			return fmt.Errorf("%w (line %d has %s)", err, strings.Count(before, "\n")+1, cause.says)
-		}
-	}
-	return err
 }
 
 // asWritten returns the literal text of a scalar, or of each element of a list. It returns nil for

@@ -86,10 +86,11 @@ func TestConfigFileRefused(t *testing.T) {
 		"rack: a":                     `there is no setting "rack"; ringd --help names them`,
 		"zone: Z\xfcrich":             "save it as UTF-8",
 		"zone: a\n---\nzone: b\n":     "several documents",
-		"name: a\nzone:\u00a0b":       "line 2 has a no-break space",
-		"```yaml\nname: a\n```":       "line 1 has the fence",
-		"join:\n\t- a:7600":           "line 2 has a tab",
-		"PK\x03\x04":                  "save the sheet as text",
+		"name: a\nzone:\u00a0b":       "yaml: line",
+		"```yaml\nname: a\n```":       "cannot start any token",
+		"join:\n\t- a:7600":           "line 2: found character",
+		"z\x00o\x00n\x00e\x00:\x00":   "control characters",
+		"PK\x03\x04":                  "control characters",
 		`{"zone": "a", "weight": ""}`: `weight is "": use a whole number`,
 	} {
 		if c, err := configured(t, file, nil); err == nil || !strings.Contains(err.Error(), says) {

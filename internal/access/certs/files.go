@@ -85,11 +85,7 @@ func readText(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	r, err := textfile.NewReader(f)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	text, err := io.ReadAll(io.LimitReader(r, fileBytesMax+1))
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(f), fileBytesMax+1))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

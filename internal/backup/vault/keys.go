@@ -95,11 +95,7 @@ func readKeyFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	r, err := textfile.NewReader(f)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	text, err := io.ReadAll(io.LimitReader(r, keyFileBytesMax+1))
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(f), keyFileBytesMax+1))
 	if len(text) > keyFileBytesMax {
 		return nil, fmt.Errorf("%s is too large for a key file", path)
 	}

@@ -31,11 +31,7 @@ func ReadPassword(path string) (string, error) {
 }
 
 func readPassword(r io.Reader) (string, error) {
-	r, err := NewReader(r)
-	if err != nil {
-		return "", err
-	}
-	text, err := io.ReadAll(io.LimitReader(r, passwordFileBytesMax+1))
+	text, err := io.ReadAll(io.LimitReader(NewReader(r), passwordFileBytesMax+1))
 	password := strings.TrimSpace(string(text))
 	lines := strings.FieldsFunc(string(text), func(r rune) bool { return r == '\r' || r == '\n' })
 	switch {
@@ -50,7 +46,7 @@ func readPassword(r io.Reader) (string, error) {
 		return "", errors.New("the password file has several lines: it must hold only the password")
 	case !slices.Contains(lines, password):
 		return "", errors.New("the password has blanks before or after it: remove them")
-	case !utf8.ValidString(password):
+	case !utf8.ValidString(password), strings.Contains(password, "\x00"): // as in UTF-16 without a byte-order mark
 		return "", errors.New("the password file is not UTF-8: save it as UTF-8")
 	}
 	return password, nil

@@ -14,8 +14,8 @@ func TestReadPassword(t *testing.T) {
 		{text: "\ufeffopen sesame\r\n \r\n", want: "open sesame"},
 		{text: "sesame \r\n", says: "blanks"},
 		{text: "\xff\xfea\x00b\x00\r\x00\n\x00", want: "ab"},
-		// Passwords may begin as files of other kinds do.
-		{text: "BZh9sesame\n", want: "BZh9sesame"},
+		{text: "a\x00b\x00", says: "not UTF-8"},
+		{text: "\xff\xfe\x00\x00a\x00\x00\x00", says: "not UTF-8"},
 		{text: "\n", says: "empty"},
 		{text: "alice\nsesame\n", says: "several lines"},
 		{text: "sesame\xe4", says: "not UTF-8"},

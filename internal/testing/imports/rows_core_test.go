@@ -59,8 +59,9 @@ var coreRows = []row{
 		why:    "wrongport answers HTTP clients for the ports of all other protocols",
 	},
 	{
-		folder: "internal/base/textfile",
-		why:    "textfile turns bytes into text, for members and tools alike: only its callers know what the text means",
+		folder:  "internal/base/textfile",
+		why:     "textfile turns bytes into text, for members and tools alike: only its callers know what the text means",
+		outside: []string{xtext},
 	},
 	{
 		folder: "internal/base/version",

@@ -80,11 +80,7 @@ func (f *File) read() error {
 		return err
 	}
 	defer file.Close()
-	r, err := textfile.NewReader(file)
-	if err != nil {
-		return err
-	}
-	text, err := io.ReadAll(io.LimitReader(r, fileBytesMax+1))
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(file), fileBytesMax+1))
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/private"
 	"github.com/ringd/ringd/cmd/ringctl/internal/spool"
 	"github.com/ringd/ringd/cmd/ringctl/internal/table"
-	"github.com/ringd/ringd/internal/base/textfile"
 )
 
 // AsTable makes o write CSV or TSV with the given delimiter. It must be called before Run. The
@@ -61,6 +60,12 @@ func (o *Output) convert(ctx context.Context, w io.Writer) (withSiblings int64, 
 	if _, err := io.WriteString(w, "\ufeff"); err != nil {
 		return 0, err
 	}
-	open := func() (io.Reader, error) { return textfile.NewReader(io.NewSectionReader(o.file, 0, math.MaxInt64)) }
+	open := func() (io.Reader, error) {
+		written := io.NewSectionReader(o.file, 0, math.MaxInt64)
+		if o.zip != nil {
+			return gzip.NewReader(written)
+		}
+		return written, nil
+	}
 	return table.Write(ctx, w, open, o.delimiter)
 }

@@ -2,11 +2,14 @@ package importing
 
 import (
 	"bufio"
+	"bytes"
+	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
+	"strings"
 	"sync/atomic"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/spool"
@@ -49,11 +52,47 @@ func (t *textSource) open() (*bufio.Reader, error) {
 	if t.pipe != nil {
 		return t.pipe, nil
 	}
-	r, err := textfile.NewReader(t.raw())
+	r, err := unpacked(t.raw())
 	if err != nil {
 		return nil, err
 	}
-	return bufio.NewReaderSize(r, 256<<10), nil
+	b := bufio.NewReaderSize(textfile.NewReader(withMark(r)), 256<<10)
+	// Peek reports an error only once, but the decoder returns it again.
+	if head, _ := b.Peek(signatureBytes); bytes.Contains(head, []byte{0}) {
+		return nil, errors.New("it is not text in UTF-8 or UTF-16: unpack it, or save the sheet as text")
+	}
+	return b, nil
+}
+
+// signatureBytes is how far an import looks for a zero byte. Spreadsheets, most archives and text in
+// UTF-32 have one there.
+const signatureBytes = 10
+
+// unpacked returns the content of r, which may be compressed with gzip.
+func unpacked(r io.Reader) (*bufio.Reader, error) {
+	const bufferBytes = 64 << 10
+	b := bufio.NewReaderSize(r, bufferBytes)
+	if head, _ := b.Peek(2); string(head) != "\x1f\x8b" {
+		return b, nil
+	}
+	z, err := gzip.NewReader(b)
+	if err != nil {
+		return nil, fmt.Errorf("the input begins like a gzip file, but can't be read as gzip: %w", err)
+	}
+	return bufio.NewReaderSize(z, bufferBytes), nil
+}
+
+// withMark adds the byte-order mark to UTF-16 that lacks it, because "ringctl help format" promises
+// UTF-16 of any kind. Such text has a zero byte in its first character, if that is ASCII.
+func withMark(b *bufio.Reader) io.Reader {
+	head, _ := b.Peek(2)
+	switch bytes.IndexByte(head, 0) {
+	case 0:
+		return io.MultiReader(strings.NewReader("\xfe\xff"), b)
+	case 1:
+		return io.MultiReader(strings.NewReader("\xff\xfe"), b)
+	}
+	return b
 }
 
 // examine detects the format of the input. It reports whether it has read the whole input in doing

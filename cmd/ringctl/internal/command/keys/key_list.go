@@ -83,7 +83,7 @@ func decodeList(in io.Reader, isRaw bool) (io.Reader, error) {
 	case string(mark) != "\xff\xfe" && string(mark) != "\xfe\xff":
 		return b, nil
 	case !isRaw:
-		return textfile.NewReader(b)
+		return textfile.NewReader(b), nil
 	}
 	// With --null, a key may happen to begin with the bytes of a byte-order mark. Treat the input as
 	// UTF-16 only if it also contains a UTF-16 line break.
