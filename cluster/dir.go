@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -18,7 +19,7 @@ import (
 // Dir is a member's data directory. No other process can open it at the same time.
 type Dir struct {
 	path string
-	lock *os.File
+	lock io.Closer
 	// startsDamage is set if the count of starts was taken from the cluster state, and says why.
 	startsDamage error
 

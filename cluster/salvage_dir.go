@@ -3,11 +3,10 @@ package cluster
 import (
 	"encoding/json"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
-	"syscall"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/datadir"
@@ -19,7 +18,7 @@ import (
 // salvaged. The member can't be started until Close.
 type SalvageDir struct {
 	path     string
-	lock     *os.File // nil if the directory has no lock file
+	lock     io.Closer // nil if the directory has no lock file
 	identity memberIdentity
 	// state is the last cluster state that the member knew, unless stateErr is set. Most salvages don't
 	// need it.
@@ -50,24 +49,16 @@ func OpenSalvageDir(path string) (*SalvageDir, error) {
 		return nil, replica.Errorf(replica.KindPrecondition, "%s has format %d, and this ringd reads %d",
 			d.Path(datadir.IdentityFile), d.identity.Format, dirFormat)
 	}
-	d.lock, err = os.Open(d.Path(datadir.LockFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return d, nil // The directory is a copy without the lock file.
-	}
-	if err == nil {
-		err = syscall.Flock(int(d.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-	}
-	if err == nil {
-		return d, nil
-	}
-	pid, _ := os.ReadFile(d.Path(datadir.LockFile))
-	_ = d.Close()
-	if errors.Is(err, syscall.EWOULDBLOCK) {
+	d.lock, err = datadir.LockReadOnly(d.path)
+	if inUse, ok := errors.AsType[*datadir.InUseError](err); ok {
 		return nil, replica.Errorf(replica.KindPrecondition,
 			"the data directory %s is in use by a ringd (process %s): the directory of a running member can't be salvaged",
-			path, strings.TrimSpace(string(pid)))
+			path, inUse.PID)
 	}
-	return nil, replica.Errorf(replica.KindPrecondition, "locking the data directory %s: %v", path, err)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // A copy of a directory may lack the lock file.
+		return nil, replica.Errorf(replica.KindPrecondition, "%v", err)
+	}
+	return d, nil
 }
 
 // Check returns an error if the objects in the directory must not be salvaged into the cluster

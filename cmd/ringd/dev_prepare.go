@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,7 +18,7 @@ const secondClusterHint = `For a second cluster, on free ports: "make run DEV_DI
 // prepare locks --dir, and checks that all members can start. It must be called before anything
 // else changes the directory, which a running cluster may use. The caller closes the lock after the
 // members have ended.
-func (c *devConfig) prepare() (lock *os.File, err error) {
+func (c *devConfig) prepare() (lock io.Closer, err error) {
 	if err := os.MkdirAll(c.dir, 0o700); err != nil {
 		return nil, fmt.Errorf("--dir: %w", err)
 	}

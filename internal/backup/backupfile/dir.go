@@ -1,12 +1,15 @@
 package backupfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/gofrs/flock"
 
 	"github.com/ringd/ringd/internal/base/durable"
 )
@@ -18,7 +21,7 @@ type Dir struct {
 	Newest int
 
 	path string
-	lock *os.File
+	lock *flock.Flock
 	file *os.File // the unfinished backup
 }
 
@@ -27,9 +30,9 @@ func OpenDir(path string) (*Dir, error) {
 	if err := durable.MakeDir(path); err != nil {
 		return nil, err
 	}
-	lock, err := lockFile(filepath.Join(path, ".lock"))
-	if err != nil {
-		return nil, fmt.Errorf("locking %s: %w", path, err)
+	lock := flock.New(filepath.Join(path, ".lock"), flock.SetFlag(os.O_RDWR|os.O_CREATE)) // NFS needs write access
+	if isLocked, err := lock.TryLock(); !isLocked {
+		return nil, fmt.Errorf("locking %s: %w", path, cmp.Or(err, errLocked))
 	}
 	d := &Dir{path: path, lock: lock}
 	files, err := list(path)

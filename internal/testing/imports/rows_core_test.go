@@ -247,9 +247,10 @@ var coreRows = []row{
 		why:    "boltfile checks bytes that bbolt can't be trusted with, so it does without bbolt",
 	},
 	{
-		folder: "internal/datadir",
-		why:    "datadir moves a member's files, and reads of them only whether the member has left",
-		within: []string{"cluster/state", "ring", "internal/base/durable"},
+		folder:  "internal/datadir",
+		why:     "datadir moves a member's files, and reads of them only whether the member has left",
+		within:  []string{"cluster/state", "ring", "internal/base/durable"},
+		outside: []string{flock},
 	},
 	{
 		folder: "cluster/account", pure: true, std: pureBans,

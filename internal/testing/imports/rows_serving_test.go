@@ -26,7 +26,7 @@ var servingRows = []row{
 		folder:  "internal/backup/...",
 		why:     "ringctl and members make backups with the same code, which knows a cluster only as a client does",
 		within:  []string{"internal/backup/...", "internal/bulk/...", "client", "api/ringd/v1", "internal/base/clock", "internal/base/durable", "internal/base/textfile", "internal/base/yield", "internal/format/redisrecord", "sortkey"},
-		outside: []string{protobuf, age, flate, xsync},
+		outside: []string{protobuf, age, flate, xsync, flock},
 		tests:   []string{"internal/testing/fakecluster", "internal/testing/s3test", grpc},
 	},
 	{

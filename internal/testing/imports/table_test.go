@@ -38,6 +38,7 @@ const (
 	consistent  = "github.com/buraksezer/consistent"
 	datadriven  = "github.com/cockroachdb/datadriven"
 	flate       = "github.com/klauspost/compress/flate"
+	flock       = "github.com/gofrs/flock"
 	gjson       = "github.com/tidwall/gjson"
 	goFuse      = "github.com/hanwen/go-fuse/v2"
 	goldmark    = "github.com/yuin/goldmark"
