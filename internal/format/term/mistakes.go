@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/tidwall/gjson"
+
+	"github.com/ringd/ringd/internal/format/typo"
 )
 
 // This file recognises what a user may have meant by a query that finds nothing. It has no bearing on what matches.
@@ -89,7 +91,7 @@ func (s fieldSet) addAll(v gjson.Result, path string, depth int) {
 // NearestField returns the element of fields that a mistyped index name most likely refers to, if
 // there is one.
 func NearestField(index string, fields []string) (string, bool) {
-	for _, isNear := range []func(a, b string) bool{strings.EqualFold, endAlike, differByTypo} {
+	for _, isNear := range []func(a, b string) bool{strings.EqualFold, endAlike, typo.Alike} {
 		i := slices.IndexFunc(fields, func(field string) bool { return isNear(plainName(index), plainName(field)) })
 		if i >= 0 {
 			return fields[i], true
@@ -107,17 +109,4 @@ var withoutGaps = strings.NewReplacer("_", "", "-", "", " ", "")
 func endAlike(a, b string) bool {
 	last := func(path string) string { return path[strings.LastIndexAny(path, ".:")+1:] }
 	return last(a) == last(b)
-}
-
-// differByTypo reports whether two names are nearly equal, like "email" and "emial". Without their
-// common prefix and suffix, each may have at most two bytes left, and no more than were removed.
-func differByTypo(a, b string) bool {
-	common := 0
-	for ; a != "" && b != "" && a[0] == b[0]; common++ {
-		a, b = a[1:], b[1:]
-	}
-	for ; a != "" && b != "" && a[len(a)-1] == b[len(b)-1]; common++ {
-		a, b = a[:len(a)-1], b[:len(b)-1]
-	}
-	return max(len(a), len(b)) <= min(2, common)
 }

@@ -64,6 +64,10 @@ var coreRows = []row{
 		outside: []string{xtext},
 	},
 	{
+		folder: "internal/format/typo", pure: true, std: pureBans,
+		why: "typo compares two names, for settings and indexes alike",
+	},
+	{
 		folder: "internal/base/version",
 		why:    "version is one string, for members and tools alike",
 		tests:  []string{"internal/testing/released"},
@@ -226,7 +230,7 @@ var coreRows = []row{
 	{
 		folder: "internal/format/term", pure: true, std: pureBans,
 		why:     "term derives the entries of indexes from values, in the same way for vnodes and for queries",
-		within:  []string{"causal", "replica", "sortkey"},
+		within:  []string{"causal", "replica", "sortkey", "internal/format/typo"},
 		outside: []string{gjson},
 	},
 	{

@@ -39,7 +39,7 @@ var servingRows = []row{
 	{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
-		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/counts", "internal/format/jsonscan", "internal/format/listcursor", "internal/format/mailbox", "internal/format/redisdb", "internal/format/redisrecord", "internal/format/pageorder", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/format/knownerror", "internal/base/textfile", "internal/base/version"},
+		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/counts", "internal/format/jsonscan", "internal/format/listcursor", "internal/format/mailbox", "internal/format/redisdb", "internal/format/redisrecord", "internal/format/pageorder", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/bulk/...", "internal/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/format/knownerror", "internal/base/textfile", "internal/base/version", "internal/base/durable"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
 		tests:   []string{".", "devcluster", "internal/testing/fakecluster", "internal/testing/redistest", "internal/testing/s3test", "service"},
 	},
@@ -436,7 +436,7 @@ var servingRows = []row{
 	{
 		folder:  "daemon",
 		why:     "daemon is the command line around package ringd",
-		within:  []string{".", "internal/member", "internal/base/bytesize", "internal/base/duration", "internal/base/event", "internal/base/homedir", "internal/base/memory", "internal/base/textfile", "internal/base/version"},
+		within:  []string{".", "internal/member", "internal/base/bytesize", "internal/base/duration", "internal/base/event", "internal/base/homedir", "internal/base/memory", "internal/base/textfile", "internal/base/version", "internal/format/typo"},
 		outside: []string{cobra, goSystemd, grpc, logr, otel, pflag, yaml},
 	},
 	{
