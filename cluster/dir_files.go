@@ -49,17 +49,7 @@ func (d *Dir) write(name string, v any) error {
 // replaceFile replaces a file durably and atomically: after a crash, the file holds either
 // the old or the new content.
 func replaceFile(final string, raw []byte) error {
-	f, err := os.OpenFile(final+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return fmt.Errorf("writing to the data directory: %w", err)
-	}
-	_, err = f.Write(raw)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(final+".new", final)
-	}
+	err := durable.ReplaceFile(final, final+".new", raw, 0o600)
 	if err == nil {
 		err = durable.SyncDir(filepath.Dir(final))
 	}

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/ringd/ringd/internal/base/durable"
 )
 
 // Endpoints has the addresses at which a member serves. While the member serves, they are in the file
@@ -51,11 +53,7 @@ func (e Endpoints) write(dir string) error {
 	if err != nil {
 		return err
 	}
-	// Write a temporary file and rename it, so that programs waiting for the endpoints never read a
-	// partial file.
 	path := filepath.Join(dir, endpointsFile)
-	if err := os.WriteFile(path+".new", append(raw, '\n'), 0o644); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
+	// Programs that wait for the endpoints must never read a partial file.
+	return durable.ReplaceFile(path, path+".new", append(raw, '\n'), 0o644)
 }

@@ -1,5 +1,5 @@
-// Package durable makes changes to directories survive a power failure. That needs separate calls,
-// because an fsync of a file does not sync its directory entry.
+// Package durable makes changes to files and directories survive a power failure. Directories need
+// separate calls, because an fsync of a file does not sync its directory entry.
 package durable
 
 import (
@@ -25,6 +25,26 @@ func MakeDir(path string) error {
 		return err
 	}
 	return SyncDir(parent)
+}
+
+// ReplaceFile writes data to the file temporary, and renames that to path. Readers find either the old
+// or the new content, also after a crash. The new content is durable after a SyncDir.
+func ReplaceFile(path, temporary string, data []byte, mode fs.FileMode) error {
+	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	if err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = os.Rename(temporary, path)
+	}
+	if err != nil {
+		_ = os.Remove(temporary) // nothing reads a file that stays
+	}
+	return err
 }
 
 // SyncDir fsyncs the directory at path, making its entries durable. It does nothing on Windows,

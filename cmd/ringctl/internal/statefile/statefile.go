@@ -3,22 +3,14 @@
 package statefile
 
 import (
-	"cmp"
-	"os"
-	"path/filepath"
+	"crypto/rand"
+
+	"github.com/ringd/ringd/internal/base/durable"
 )
 
 // Write atomically replaces the file at path with data. After a crash, the file has either its old
 // or its new content. The directory must exist.
 func Write(path string, data []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // does nothing after the file was renamed
-	_, err = f.Write(data)
-	if err := cmp.Or(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
+	// The directory is the user's, so the temporary file needs a name that no other file or ringctl has.
+	return durable.ReplaceFile(path, path+"."+rand.Text()[:10]+".tmp", data, 0o600)
 }
