@@ -15,7 +15,8 @@ BASE_PORT ?= 7600
 
 # The packages that "make test", "make bench" and "make stress" run.
 PKG ?= ./...
-# A regular expression that selects tests, scenarios or trials.
+# What a target runs: some of its parts, as in "make e2e RUN=age,compare". In a target without parts,
+# it is a regular expression that selects tests, scenarios or trials.
 RUN ?= .
 # The seed that decides what a randomized target runs; 0 draws one.
 SEED ?= 0
@@ -33,27 +34,39 @@ BUF ?= $(GO) tool -modfile=tools/generate/go.mod buf
 # The folders that .proto files are named relative to (see buf.yaml).
 PROTO_ROOTS := $(wildcard api internal/peer internal/site/mirror)
 
-# LIST prints the targets that have a description, under the heading of each included file.
-LIST = awk -F ':.*\#\# ' '/^\#\# / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*\#\# / { printf "  make %-18s %s\n", $$1, $$2 }'
+BUILD = $(GO) build $(STAMP) -o bin/ ./cmd/ringd ./cmd/ringctl
+
+# A part of a target is a shell command in the variable TARGET.PART. The comment "#:" above it describes it.
+# run-parts is the recipe of a target with parts. It runs those that RUN names, or else those in its
+# argument. It runs them one after the other, and a failure hides none of them.
+run-parts = @failed=0; $(foreach part,$(or $(selected-parts),$(1)),$(run-part) || failed=1;) exit $$failed
+run-part = echo "make $@ RUN=$(part)"; ($(or $($@.$(part)),$(error "make $@" has no part "$(part)", only $(all-parts))))
+selected-parts = $(subst $(comma), ,$(filter-out .,$(RUN)))
+all-parts = $(sort $(patsubst $@.%,%,$(filter $@.%,$(.VARIABLES))))
+comma := ,
+
+# These rules of awk print the heading of each included file with its targets, and the parts of the targets.
+LIST_TARGETS = /^\#\# / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*\#\# / { printf "  make %-14s %s\n", $$1, $$2 }
+LIST_PARTS = /^\#: / { about = substr($$0, 4) } \
+	/^[a-z0-9-]+\.[a-z0-9-]+ =/ { split($$0, name, "[. ]"); printf "      RUN=%-19s %s\n", name[2], about }
 
 # The other targets, by subject. These files also set TEST and the lists of packages, for the targets below.
-include $(addprefix tools/make/,test.mk faults.mk clients.mk lint.mk bench.mk release.mk)
+include $(addprefix tools/make/,test.mk lint.mk faults.mk clients.mk bench.mk release.mk)
 
 .DEFAULT_GOAL := help
-.PHONY: help help-all run build install test integration e2e lint generate site
+.PHONY: help help-all run build install test generate site
 
 help: ## show this text
-	@$(LIST) Makefile
-	@echo '"make help-all" also lists the targets for tests, faults, clients, benchmarks and releases.'
+	@awk -F ':.*## ' '$(LIST_TARGETS)' $(MAKEFILE_LIST)
 
-help-all:
-	@$(LIST) $(MAKEFILE_LIST)
+help-all: ## also show the parts of each target, which RUN selects
+	@awk -F ':.*## ' '$(LIST_TARGETS) $(LIST_PARTS)' $(MAKEFILE_LIST)
 
 run: build ## a cluster on this machine until Ctrl-C (NODES, DEV_DIR, BASE_PORT)
 	./bin/ringd dev --nodes $(NODES) --dir $(DEV_DIR) --base-port $(BASE_PORT)
 
 build: ## bin/ringd and bin/ringctl: static, like those of a release
-	$(GO) build $(STAMP) -o bin/ ./cmd/ringd ./cmd/ringctl
+	$(BUILD)
 
 install: ## ringd and ringctl, into ~/go/bin (GOBIN)
 	$(GO) install $(STAMP) ./cmd/ringd ./cmd/ringctl
@@ -68,19 +81,17 @@ else
 	$(TEST) -short $(PARALLEL) $(PKG)
 endif
 
-integration: race-unit race-clusters ## under the race detector: clusters in one process, and unit tests with goroutines
+generate: ## regenerate code from the .proto files, and the reference pages from the code
+	$(call run-parts,protocol pages)
 
-e2e: e2e-clusters e2e-jepsen ## clusters of real processes; some tests need root, to cut networks and to mount file systems
-
-lint: lint-root $(addprefix lint-,$(MODULES)) lint-tags compat lint-python ## gofumpt, go vet, staticcheck and go.mod tidy in all modules, compat, flake8 and mypy
-
-generate: ## regenerate code from the .proto files, and the reference pages from the code (the first time takes minutes)
-	@for root in $(PROTO_ROOTS); do \
-		echo "buf generate $$root"; \
-		$(BUF) generate $$root -o $$root || exit 1; \
-	done
-	$(GO) test ./cmd/ringd ./cmd/ringctl/internal/command ./internal/monitor ./internal/redis/command -run '^TestReferencePages$$' -update
+#: the code of the .proto files; the first time takes minutes
+generate.protocol = for root in $(PROTO_ROOTS); do $(BUF) generate $$root -o $$root || exit 1; done
+#: the reference pages, and the chart's alert rules
+generate.pages = \
+	$(GO) test ./cmd/ringd ./cmd/ringctl/internal/command ./internal/monitor ./internal/redis/command -run '^TestReferencePages$$' -update && \
 	cp deploy/monitoring/alerts.yml deploy/helm/ringd/alerts.yml
+#: docs/page.png, the web page of a cluster with some traffic; needs Node, npm and Chromium
+generate.picture = $(BUILD) && cd internal/monitor/web/browsertest && $(NPM_CI) && node picture.js "$(CURDIR)/docs/page.png"
 
 site: ## the manual as HTML with a search, in site/; fails if a link is broken; needs mkdocs
 	@command -v mkdocs >/dev/null || { echo "apt-get install mkdocs"; exit 1; }

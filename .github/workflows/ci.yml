@@ -24,11 +24,11 @@ jobs:
       matrix:
         target: >-
           ${{ fromJSON(github.event_name == 'schedule' && '["nightly"]' ||
-          '["test", "lint", "test-long", "integration", "e2e", "deploy-test", "redis-test", "openapi-test", "sdk-test", "example-test"]') }}
+          '["test", "lint", "test-long", "integration", "e2e", "deploy-test", "client-test"]') }}
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the upgrade tests build earlier releases
+          fetch-depth: 0 # the upgrade tests and "make lint" need earlier releases
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-node@v5
         with:
@@ -37,4 +37,4 @@ jobs:
         if: matrix.target != 'test'
       - uses: azure/setup-helm@v4
         if: matrix.target == 'deploy-test'
-      - run: make --keep-going ${{ matrix.target }}
+      - run: make ${{ matrix.target }}

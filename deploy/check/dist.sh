@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the release twice, with another umask and time zone, and compares all files: make check-dist
+# Builds the release twice, with another umask and time zone, and compares all files: make deploy-test RUN=dist
 # The arguments are those of deploy/release. With COLD=1, the second build uses an empty build cache.
 set -euo pipefail
 cd "$(dirname "$0")/../.."

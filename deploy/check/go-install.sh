@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs both programs from this repository's git URL, and uses them outside the checkout: make check-go-install
+# Installs both programs from this repository's git URL, and uses them outside the checkout: make deploy-test RUN=go-install
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . deploy/check/lib.sh

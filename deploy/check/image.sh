@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the image with buildah, and runs a member with TLS and accounts in it: make check-image
+# Builds the image with buildah, and runs a member with TLS and accounts in it: make deploy-test RUN=image
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . deploy/check/lib.sh

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs, upgrades, removes and purges the Debian package in a fresh root file system: make check-package
+# Installs, upgrades, removes and purges the Debian package in a fresh root file system: make deploy-test RUN=package
 # FROM is the commit to upgrade from. MIRROR is the Debian mirror, if debootstrap's default does not suit.
 set -euo pipefail
 cd "$(dirname "$0")/../.."

@@ -27,7 +27,7 @@ func must(t *testing.T, err error) {
 }
 
 // pack writes a release of the programs of "make build", for this machine and for Windows, and returns its
-// directory. Compiling takes minutes, and is left to "make check-dist".
+// directory. Compiling takes minutes, and is left to "make deploy-test RUN=dist".
 func pack(t *testing.T) string {
 	b, err := readBuild(host, "../../bin")
 	if err != nil {

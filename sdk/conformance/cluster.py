@@ -1,4 +1,4 @@
-"""Real members on free ports of 127.0.0.1. "make sdk-build" builds the programs."""
+"""Real members on free ports of 127.0.0.1. "make client-test RUN=build" builds the programs."""
 
 import json
 import subprocess

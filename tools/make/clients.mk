@@ -1,7 +1,7 @@
 ## Client libraries, examples and the web page
-# These targets need Node, Python or the programs of Redis.
+# These tests need Node, Python or the programs of Redis.
 
-# How many jobs "make queue-test" runs, with which libraries (such as sidekiq,bullmq-16), and on which stores.
+# How many jobs "make client-test RUN=queues" runs, with which libraries (such as sidekiq,bullmq-16), and on which stores.
 JOBS ?= 10000
 QUEUES ?= all
 STORES ?= ringd,redis
@@ -10,43 +10,35 @@ STORES ?= ringd,redis
 export PYTHON ?= /usr/bin/python3
 SDK_PYTHON = PYTHONPATH=sdk:sdk/python $(PYTHON)
 
-.PHONY: sdk-typescript sdk-build sdk-test sdk-ledger example-test openapi-test page-test picture redis-test queue-test
-.PHONY: redis-differential
+NPM_CI := npm ci --ignore-scripts --no-audit --no-fund
+BUILD_TYPESCRIPT := (cd sdk/typescript && $(NPM_CI) && npm run build)
 
-sdk-typescript:
-	cd sdk/typescript && npm ci --ignore-scripts --no-audit --no-fund && npm run build
+.PHONY: client-test
 
-sdk-build: build sdk-typescript
-	$(GO) build -o .testbin/sdk-member ./sdk/conformance/testdata/member
+client-test: ## programs in other languages against real members: the parts redis, openapi, sdk and examples; needs Node 26 and .ci/install
+	$(call run-parts,redis openapi sdk examples)
 
-sdk-test: sdk-build ## the libraries for Python and TypeScript, and their packages (PYTHON, ARGS="-k NAME"); needs Node 26 and .ci/install
-	cd sdk/typescript && npm run lint
+#: only build the programs that the tests in sdk/conformance run
+client-test.build = $(BUILD) && $(BUILD_TYPESCRIPT) && $(GO) build -o .testbin/sdk-member ./sdk/conformance/testdata/member
+#: the libraries for Python and TypeScript, and their packages (PYTHON, ARGS="-k NAME")
+client-test.sdk = $(client-test.build) && (cd sdk/typescript && npm run lint) && \
 	$(SDK_PYTHON) -m unittest discover -s sdk/conformance -t sdk $(ARGS)
-
-sdk-ledger: sdk-build ## the libraries against a ledger for five minutes, directly and behind proxies, while members are killed and paused (ARGS=--naive must fail)
-	$(SDK_PYTHON) -m conformance.ledger $(ARGS)
-
-example-test: build sdk-typescript ## the examples of docs/languages.md, examples/shop and examples/node; needs Node, npm, python3-httpx, python3-pytest and nginx
-	node --test examples/languages/languages.test.js
-	$(PYTHON) -B examples/shop/test/shop_test.py
-	RINGD_PROGRAM=bin/ringd PYTHONPATH=sdk/python:examples/shop $(PYTHON) -B -m pytest -q -p no:cacheprovider -p ringd.pytest_plugin examples/shop/test/unit_test.py
-	cd examples/node && npm ci --ignore-scripts --no-audit --no-fund && npm test
-
-openapi-test: build ## generate a client from /v1/openapi.json, and use it; needs Node 26 and npm
-	cd examples/openapi && npm ci --ignore-scripts --no-audit --no-fund && npm test
-
-page-test: build ## the web page and a feed in a browser (SCREENSHOTS=DIR keeps pictures); needs Node, npm, Chromium and nginx
-	cd internal/monitor/web/browsertest && npm ci --ignore-scripts --no-audit --no-fund && npm test
-
-picture: build ## renew docs/page.png, the web page of a cluster with some traffic; needs Node, npm and Chromium
-	cd internal/monitor/web/browsertest && npm ci --ignore-scripts --no-audit --no-fund && node picture.js "$(CURDIR)/docs/page.png"
-
-redis-test: build ## real libraries through the Redis port; needs Node 26, npm, redis-tools and python3-django-redis
-	cd internal/front/redis/libraries && npm ci --ignore-scripts --no-audit --no-fund && GO=$(GO) ./run.sh
-
-queue-test: build ## five job queues while servers are killed (JOBS, QUEUES, STORES, ARGS=-kills=false); needs Node 26, npm, ruby-sidekiq, python3-celery, python3-rq and redis-server
-	cd internal/front/redis/libraries && { npm ls >/dev/null 2>&1 || npm ci --ignore-scripts --no-audit --no-fund; }
-	cd internal/front/redis/libraries/queues && $(GO) test -vet=off -timeout 1h -jobs $(JOBS) -queues $(QUEUES) -stores $(STORES) $(ARGS)
-
-redis-differential: ## a million random commands to three members and to redis-server, with equal replies (SEED)
-	$(GO) test ./tests/integration/differential -v -count=1 -timeout 0 -run '^TestCluster$$' -commands 500000 -seed $(SEED)
+#: the libraries against a ledger for five minutes, directly and behind proxies, while members are killed and paused (ARGS=--naive must fail)
+client-test.ledger = $(client-test.build) && $(SDK_PYTHON) -m conformance.ledger $(ARGS)
+#: the examples of docs/languages.md, examples/shop and examples/node; needs python3-httpx, python3-pytest and nginx
+client-test.examples = $(BUILD) && $(BUILD_TYPESCRIPT) && \
+	node --test examples/languages/languages.test.js && \
+	$(PYTHON) -B examples/shop/test/shop_test.py && \
+	RINGD_PROGRAM=bin/ringd PYTHONPATH=sdk/python:examples/shop $(PYTHON) -B -m pytest -q -p no:cacheprovider -p ringd.pytest_plugin examples/shop/test/unit_test.py && \
+	cd examples/node && $(NPM_CI) && npm test
+#: generate a client from /v1/openapi.json, and use it
+client-test.openapi = $(BUILD) && cd examples/openapi && $(NPM_CI) && npm test
+#: the web page and a feed in a browser (SCREENSHOTS=DIR keeps pictures); needs Chromium and nginx
+client-test.page = $(BUILD) && cd internal/monitor/web/browsertest && $(NPM_CI) && npm test
+#: real libraries through the Redis port; needs redis-tools and python3-django-redis
+client-test.redis = $(BUILD) && cd internal/front/redis/libraries && $(NPM_CI) && GO=$(GO) ./run.sh
+#: five job queues while servers are killed (JOBS, QUEUES, STORES, ARGS=-kills=false); needs ruby-sidekiq, python3-celery, python3-rq and redis-server
+client-test.queues = $(BUILD) && cd internal/front/redis/libraries && { npm ls >/dev/null 2>&1 || $(NPM_CI); } && \
+	cd queues && $(GO) test -vet=off -timeout 1h -jobs $(JOBS) -queues $(QUEUES) -stores $(STORES) $(ARGS)
+#: a million random commands to three members and to redis-server, with equal replies (SEED)
+client-test.differential = $(GO) test ./tests/integration/differential -v -count=1 -timeout 0 -run '^TestCluster$$' -commands 500000 -seed $(SEED)

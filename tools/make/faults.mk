@@ -2,7 +2,7 @@
 # jepsen/DESIGN.md says what the runs of real processes check.
 
 # The workload, faults and duration of "make jepsen" (see "go run ./jepsen list").
-# HOURS is the duration of "make soak", and WORKLOADS limits it to some workloads, such as strict,locks.
+# HOURS is the duration of "make jepsen RUN=soak", and WORKLOADS limits it to some workloads, such as strict,locks.
 WORKLOAD ?= set
 NEMESIS ?= partition-halves,kill
 TIME ?= 60s
@@ -17,47 +17,45 @@ RUNS ?= 1000
 # Which keys the runs of "make sim" have: all, strict (only strict keys, which is much faster), transactions, batches (transactions that share reads), others, feeds (keys with change feeds), ranges (keys that are listed in order), indexes (keys that are queried and dropped), raise (while the cluster gets more replicas), sites (in three linked clusters), or many (on 300 members).
 KEYS ?= all
 
-.PHONY: sim jepsen payments one-writer operator operator-sites operator-disasters disk-faults backup-test backup-faults
-.PHONY: restarts backup-contents sites soak
+BACKUP_TEST = $(TEST) -tags nightly ./jepsen/backups -count=1 -v
+
+.PHONY: sim jepsen disk-faults backup-test
 
 sim: ## simulated runs of the state machines, each decided by its seed (RUNS, SEED, KEYS, ARGS)
-	$(GO) test ./internal/testing/sim -run '^TestRuns$$' -count=1 -timeout 0 -v -sim.runs $(RUNS) -sim.seed $(SEED) -sim.workloads $(KEYS) $(ARGS)
+	$(call run-parts,seeds)
 
-jepsen: ## one run under faults (WORKLOAD, NEMESIS, TIME, SEED); network faults need root
-	$(GO) run ./jepsen run --workload $(WORKLOAD) --nemesis $(NEMESIS) --time $(TIME) --seed $(SEED)
+#: those runs
+sim.seeds = $(GO) test ./internal/testing/sim -run '^TestRuns$$' -count=1 -timeout 0 -v -sim.runs $(RUNS) -sim.seed $(SEED) -sim.workloads $(KEYS) $(ARGS)
+#: check that the simulation finds planted bugs (ARGS=-sim.plants adds those that take minutes)
+sim.plants = $(TEST) -tags nightly ./internal/testing/sim -count=1 -timeout 0 -run '^TestRunsFindPlants$$' $(ARGS)
 
-payments: ## 100 entities pay each other by messages, under faults (TIME=10m, SEED); needs root
-	$(GO) run ./jepsen run --workload payments --nemesis kill-one,pause,partition-one,partition-long,join-and-leave \
-		--rate 50 --time $(TIME) --seed $(SEED)
+jepsen: ## real processes under faults: one workload, or the part that RUN names; network faults need root
+	$(call run-parts,workload)
 
-one-writer: ## every operation and way to read against a model, under faults (TIME, SEED); cuts need root
-	$(GO) run ./jepsen one-writer --time $(TIME) --seed $(SEED)
-
-operator: operator-sites operator-disasters ## an operator's random commands, against a ledger of writes: both of the next two
-
-operator-sites: ## an operator of linked sites (TIME, SEED, ARGS="--ringd PATH --ringctl PATH")
-	$(GO) run ./jepsen one-writer --sites --time $(TIME) --seed $(SEED) $(ARGS)
-
-operator-disasters: ## an operator who copies, recovers and restores one cluster; a seed for each minute (TIME, SEED, ARGS)
-	$(GO) run ./jepsen one-writer --disasters --each 1m --time $(TIME) --seed $(SEED) $(ARGS)
-
-restarts: ## 100 kills, power losses and restarts under writes, after which no member may be taken for rolled back (SEED); needs root
-	$(TEST) -tags nightly ./jepsen -count=1 -timeout 0 -v -run '^TestNoInnocentMemberIsRebuilt$$' -restarts.seed $(SEED) $(ARGS)
+#: one run under faults (WORKLOAD, NEMESIS, TIME, SEED)
+jepsen.workload = $(GO) run ./jepsen run --workload $(WORKLOAD) --nemesis $(NEMESIS) --time $(TIME) --seed $(SEED)
+#: runs under faults with fresh seeds, until one does not pass (HOURS, WORKLOADS)
+jepsen.soak = $(GO) run ./jepsen soak --hours $(HOURS) --workload "$(WORKLOADS)"
+#: 100 entities pay each other by messages, under faults (TIME=10m, SEED); needs root
+jepsen.payments = $(GO) run ./jepsen run --workload payments --nemesis kill-one,pause,partition-one,partition-long,join-and-leave \
+	--rate 50 --time $(TIME) --seed $(SEED)
+#: every operation and way to read against a model, under faults (TIME, SEED); cuts need root
+jepsen.one-writer = $(GO) run ./jepsen one-writer --time $(TIME) --seed $(SEED)
+#: an operator's random commands at linked sites, against a ledger of writes (TIME, SEED, ARGS="--ringd PATH --ringctl PATH")
+jepsen.operator-sites = $(GO) run ./jepsen one-writer --sites --time $(TIME) --seed $(SEED) $(ARGS)
+#: an operator who copies, recovers and restores one cluster; a seed for each minute (TIME, SEED, ARGS)
+jepsen.operator-disasters = $(GO) run ./jepsen one-writer --disasters --each 1m --time $(TIME) --seed $(SEED) $(ARGS)
+#: 100 kills, power losses and restarts under writes, after which no member may be taken for rolled back (SEED); needs root
+jepsen.restarts = $(TEST) -tags nightly ./jepsen -count=1 -timeout 0 -v -run '^TestNoInnocentMemberIsRebuilt$$' -restarts.seed $(SEED) $(ARGS)
+#: linked clusters, 80 ms apart: two runs under faults, and three measurements; needs root, takes twenty minutes
+jepsen.sites = for scenario in faults islands delay cost copy; do $(GO) run ./jepsen sites $$scenario || exit 1; done
+#: backups against a model, and during transfers (SEED, ARGS="-backups.rounds 6 -backups.count 10")
+jepsen.backup-contents = $(BACKUP_TEST) -parallel 2 -run 'TestModel|TestBank' -backups.seed $(SEED) $(ARGS)
 
 disk-faults: ## one fault in one file of one member, for every kind of file, and restores of all members from snapshots (TRIALS, SEED, RUN=regexp, ARGS="--ringd PATH"); needs root
 	$(GO) run ./jepsen disk-faults --trials $(TRIALS) --seed $(SEED) --only '$(value RUN)' $(ARGS)
 
 backup-test: ## backups under faults, against a model, and during transfers (RUN=regexp of scenarios, SEED, ARGS); needs SeaweedFS' weed
-	$(MAKE) $(EACH) backup-faults $(if $(filter .,$(value RUN)),backup-contents)
-
-backup-faults:
-	$(BACKUP_TEST) -parallel 4 -run 'TestBackups/($(value RUN))' $(ARGS)
-
-backup-contents: ## only the model and the transfers, which need no SeaweedFS (SEED, ARGS="-backups.rounds 6 -backups.count 10")
-	$(BACKUP_TEST) -parallel 2 -run 'TestModel|TestBank' -backups.seed $(SEED) $(ARGS)
-
-sites: ## linked clusters, 80 ms apart: two runs under faults, and three measurements; needs root, takes twenty minutes
-	for scenario in faults islands delay cost copy; do $(GO) run ./jepsen sites $$scenario || exit 1; done
-
-soak: ## runs under faults with fresh seeds, until one does not pass (HOURS, WORKLOADS)
-	$(GO) run ./jepsen soak --hours $(HOURS) --workload "$(WORKLOADS)"
+	failed=0; \
+	$(BACKUP_TEST) -parallel 4 -run 'TestBackups/($(value RUN))' $(ARGS) || failed=1; \
+	$(if $(filter .,$(value RUN)),$(jepsen.backup-contents) &&) exit $$failed

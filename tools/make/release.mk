@@ -14,15 +14,15 @@ MANIFESTS ?= deploy/kubernetes
 # How many scenarios "make kube-test" runs at once. Each has a cluster of its own. RUN selects scenarios.
 AT_ONCE ?= 3
 
-.PHONY: dist dist-sdk manifests deploy-test kube-test systemd-test check-dist check-package check-image
-.PHONY: check-go-install
+.PHONY: dist manifests deploy-test kube-test
 
 dist: ## archives, packages, client libraries and the image's contents in dist/, from a commit (COMMIT, TARGETS, MAINTAINER)
-	rm -rf dist
-	$(GO) run -C deploy ./release $(RELEASE)
+	$(call run-parts,release)
 
-dist-sdk: ## only the wheel and the npm tarball, from the working tree; needs npm and python3-hatchling
-	sdk/pack.sh dist
+#: all of that
+dist.release = rm -rf dist && $(GO) run -C deploy ./release $(RELEASE)
+#: only the wheel and the npm tarball, from the working tree; needs npm and python3-hatchling
+dist.sdk = sdk/pack.sh dist
 
 manifests: ## render deploy/kubernetes from the chart; needs helm
 	for name in access certificates policy services statefulset; do \
@@ -31,24 +31,22 @@ manifests: ## render deploy/kubernetes from the chart; needs helm
 			sed '/^$$/d; s|^# Source: |# Source: deploy/helm/|' >$(MANIFESTS)/$$name.yaml; \
 	done
 
+deploy-test: ## the tests of deploy/, or the check of a release that RUN names
+	$(call run-parts,files)
+
 # deploy/ is a module of its own, too. Its tests run the programs in bin/.
-deploy-test: build ## the tests of deploy/: packaging, chart, compose file; those of the chart need helm
-	cd deploy && $(GO) test -count=1 $(PARALLEL) ./...
+#: packaging, chart and compose file; the tests of the chart need helm
+deploy-test.files = $(BUILD) && cd deploy && $(GO) test -count=1 $(PARALLEL) ./...
+#: the Debian package of the last commit under a real systemd; needs root and debootstrap
+deploy-test.systemd = cd deploy && $(GO) test -tags box -count=1 -timeout 30m -v ./box ./systemdtest
+#: build the release twice and compare (TARGETS; COLD=1 compiles everything again)
+deploy-test.dist = deploy/check/dist.sh $(RELEASE)
+#: install, upgrade and purge the Debian package (FROM, MIRROR); needs root and debootstrap
+deploy-test.package = deploy/check/package.sh
+#: build the image and run a member in it; needs root and buildah
+deploy-test.image = deploy/check/image.sh
+#: go install from this clone's git URL, and use the programs; needs root and curl
+deploy-test.go-install = deploy/check/go-install.sh
 
 kube-test: ## the chart and the manifests on a real Kubernetes node, under writes (RUN=scenario, AT_ONCE); needs root
 	cd deploy && $(GO) test -tags box -count=1 -v -timeout 0 -run 'TestKubernetes/($(value RUN))' ./kubetest -at-once $(AT_ONCE)
-
-systemd-test: ## the Debian package of the last commit under a real systemd; needs root and debootstrap
-	cd deploy && $(GO) test -tags box -count=1 -timeout 30m -v ./box ./systemdtest
-
-check-dist: ## build the release twice and compare (TARGETS; COLD=1 compiles everything again)
-	deploy/check/dist.sh $(RELEASE)
-
-check-package: ## install, upgrade and purge the Debian package (FROM, MIRROR); needs root and debootstrap
-	deploy/check/package.sh
-
-check-image: ## build the image and run a member in it; needs root and buildah
-	deploy/check/image.sh
-
-check-go-install: ## go install from this clone's git URL, and use the programs; needs root and curl
-	deploy/check/go-install.sh

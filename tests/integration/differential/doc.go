@@ -6,5 +6,5 @@
 // concurrent_test.go sends transactions on several connections at once, so that they commit together.
 // differences_test.go has every case in which the replies need not be equal.
 //
-// The tests use the redis-server of the PATH, which has to be 7.0 or 7.2. "make redis-differential" is a long run.
+// The tests use the redis-server of the PATH, which has to be 7.0 or 7.2. "make client-test RUN=differential" is a long run.
 package differential

@@ -24,7 +24,7 @@ func addresses(t *testing.T, variable string) (all []string) {
 		all = append(all, "127.0.0.1:"+port)
 	}
 	if len(all) == 0 {
-		t.Fatalf("%s is not set: use make redis-test", variable)
+		t.Fatalf("%s is not set: use make client-test RUN=redis", variable)
 	}
 	return all
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs Redis' own tools and real libraries against three members: make redis-test
+# Runs Redis' own tools and real libraries against three members: make client-test RUN=redis
 # The tests find the members' ports on 127.0.0.1 in REDIS_PORTS and SENTINEL_PORTS. Each language has a database of its own.
 set -euo pipefail
 cd "$(dirname "$0")"

@@ -1,4 +1,4 @@
-// Saves the manual's picture of the web page in the file that the argument names: make picture
+// Saves the manual's picture of the web page in the file that the argument names: make generate RUN=picture
 import { Cluster } from './cluster.js';
 import { launchBrowser, Visitor } from './visitor.js';
 

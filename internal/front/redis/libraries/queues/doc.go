@@ -1,5 +1,5 @@
 // Package queues tests five job queue libraries against servers that are killed during the run. Run
-// it with "make queue-test".
+// it with "make client-test RUN=queues".
 //
 // Each library has a small program in programs/, with two roles:
 //
