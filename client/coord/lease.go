@@ -14,7 +14,7 @@ import (
 
 var (
 	// ErrLost means that a lease has ended before its holder released it. Another process may have the lock.
-	ErrLost = errors.New("the lease was lost")
+	ErrLost = lockrecord.ErrLost
 	// ErrReleased means that a lease has ended because its holder released it.
 	ErrReleased = errors.New("the lease was released")
 )
@@ -169,15 +169,10 @@ func (l *Lease) takeState(ctx context.Context) (keyState, error) {
 		return s, nil
 	}
 	s, err := l.lock.key.read(ctx, asHolder)
-	switch {
-	case err != nil:
+	if err != nil {
 		return keyState{}, err
-	case !s.exists():
-		return keyState{}, fmt.Errorf("%w: the lock has expired or was deleted", ErrLost)
-	case leaseOf(s) != l.record():
-		return keyState{}, fmt.Errorf("%w: %q holds the lock now", ErrLost, s.value)
 	}
-	return s, nil
+	return s, lockOf(s).CheckHeldBy(l.record())
 }
 
 // Unlock ends the lease, and then frees the lock. It never frees the lock of another holder. It

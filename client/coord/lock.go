@@ -15,7 +15,7 @@ import (
 
 var (
 	// ErrLocked means that another process holds the lock.
-	ErrLocked = errors.New("the lock is held")
+	ErrLocked = lockrecord.ErrHeld
 	// ErrNoHolder means that nobody holds the lock, or that the election has no leader.
 	ErrNoHolder = errors.New("nobody holds the lock")
 
@@ -78,11 +78,11 @@ func (l *Lock) TryLock(ctx context.Context) (*Lease, error) {
 	var lease *Lease
 	err := retry(ctx, l.attemptTimeout(), func(ctx context.Context) error {
 		s, err := l.key.read(ctx)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case s.exists() && !c.wrote(s):
-			return fmt.Errorf("%w by %q", ErrLocked, s.value)
+		}
+		if err := lockOf(s).CheckAcquire(c.id); err != nil {
+			return err
 		}
 		lease, err = c.acquire(ctx, s)
 		return err
@@ -121,6 +121,9 @@ func (l *Lock) attemptTimeout() time.Duration { return min(l.ttl/3, attemptTimeo
 
 // leaseOf returns the lease that is recorded in s, the state of a lock's key.
 func leaseOf(s keyState) lockrecord.Lease { return lockrecord.LeaseOf(s.metadata, s.version) }
+
+// lockOf returns the lock that is recorded in s.
+func lockOf(s keyState) lockrecord.State { return lockrecord.State{Lease: leaseOf(s), Value: s.value} }
 
 func holderOf(s keyState) Holder { return Holder{Value: string(s.value), Token: leaseOf(s).Token} }
 

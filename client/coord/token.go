@@ -3,9 +3,9 @@ package coord
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/format/lockrecord"
 )
 
 // Detach ends the renewals of a lease, and leaves the lock taken. It returns the token, with which
@@ -57,13 +57,8 @@ func (l *Lock) Release(ctx context.Context, token uint64) error {
 // heldWith reads the lock, and returns [ErrLost] unless the given token holds it.
 func (l *Lock) heldWith(ctx context.Context, token uint64) (keyState, error) {
 	s, err := l.key.read(ctx, asHolder)
-	switch {
-	case err != nil:
+	if err != nil {
 		return keyState{}, err
-	case !s.exists():
-		return keyState{}, fmt.Errorf("%w: the lock has expired or was released", ErrLost)
-	case leaseOf(s).Token != token:
-		return keyState{}, fmt.Errorf("%w: %q holds the lock with the token %d", ErrLost, s.value, leaseOf(s).Token)
 	}
-	return s, nil
+	return s, lockOf(s).CheckHeldBy(lockrecord.Lease{ID: leaseOf(s).ID, Token: token})
 }

@@ -35,13 +35,10 @@ type lockKey struct {
 // lockState is the result of reading a lock's key. If the lock is free, only s.found is
 // set.
 type lockState struct {
+	lockrecord.State
 	found  quorum.Result
-	lease  lockrecord.Lease
-	value  []byte
 	expiry int64
 }
-
-func (s lockState) isFree() bool { return s.lease.Token == 0 }
 
 // acquireLock takes a lock that is free. A retry finds its own lease and renews it. The renewal
 // must keep the fencing token, because it may be a delayed attempt that arrives after the caller
@@ -62,22 +59,21 @@ func (c *Core) acquireLock(ctx context.Context, r *ringdv1.AcquireLockRequest) (
 	}
 	return keyio.RetryOnConflict(ctx, l.PlainKey, func() (*ringdv1.Lease, error) {
 		s, err := l.state(ctx)
-		switch {
-		case err != nil:
+		if err != nil {
 			return nil, err
-		case s.isFree():
-			s.lease.ID = id
-			s.value = r.Value
-		case s.lease.ID != id:
-			return nil, replica.Errorf(replica.KindPrecondition, "the lock is held by %.100q", s.value)
+		}
+		if err := s.CheckAcquire(id); err != nil {
+			return nil, replica.Errorf(replica.KindPrecondition, "%v", err)
+		}
+		if s.IsFree() {
+			s.Lease.ID = id
+			s.Value = r.Value
 		}
 		return l.hold(ctx, s, ttl)
 	})
 }
 
-// renewLock extends the lease on a lock. It checks the fencing token as well as the lease id,
-// because a delayed acquire request may have taken the lock again under the same id after others
-// have held it.
+// renewLock extends the lease on a lock.
 func (c *Core) renewLock(ctx context.Context, r *ringdv1.RenewLockRequest) (*ringdv1.Lease, error) {
 	ttl, wrongTTL := leaseTTLFrom(r.Ttl)
 	l, err := c.lockFrom(ctx, r.Key, r.Timeout)
@@ -89,15 +85,11 @@ func (c *Core) renewLock(ctx context.Context, r *ringdv1.RenewLockRequest) (*rin
 	}
 	return keyio.RetryOnConflict(ctx, l.PlainKey, func() (*ringdv1.Lease, error) {
 		s, err := l.state(ctx)
-		switch {
-		case err != nil:
+		if err != nil {
 			return nil, err
-		case s.isFree():
-			return nil, replica.Errorf(replica.KindPrecondition,
-				"the lease was lost: the lock has expired or was released")
-		case s.lease != lockrecord.Lease{ID: r.LeaseId, Token: r.Token}:
-			return nil, replica.Errorf(replica.KindPrecondition,
-				"the lease was lost: %.100q holds the lock with the token %d", s.value, s.lease.Token)
+		}
+		if err := s.CheckHeldBy(lockrecord.Lease{ID: r.LeaseId, Token: r.Token}); err != nil {
+			return nil, replica.Errorf(replica.KindPrecondition, "%v", err)
 		}
 		return l.hold(ctx, s, ttl)
 	})
@@ -172,8 +164,8 @@ func (c *Core) releaseLock(ctx context.Context, r *ringdv1.ReleaseLockRequest) (
 		if err != nil {
 			return nil, err
 		}
-		hasOtherToken := r.Token != 0 && s.lease.Token != r.Token
-		if s.lease.ID != r.LeaseId || hasOtherToken {
+		token := cmp.Or(r.Token, s.Lease.Token) // a caller whose Acquire got no answer has none
+		if s.CheckHeldBy(lockrecord.Lease{ID: r.LeaseId, Token: token}) != nil {
 			return &ringdv1.ReleaseLockResponse{}, nil
 		}
 		if _, err := l.Replace(ctx, s.found, replica.Write{Delete: true}); err != nil {
@@ -192,7 +184,7 @@ func (c *Core) lockHolder(ctx context.Context, r *ringdv1.LockHolderRequest) (*r
 	if err != nil {
 		return nil, err
 	}
-	return &ringdv1.LockHolderResponse{Held: !s.isFree(), Value: s.value, Token: s.lease.Token}, nil
+	return &ringdv1.LockHolderResponse{Held: !s.IsFree(), Value: s.Value, Token: s.Lease.Token}, nil
 }
 
 // lockFrom checks the key of a lock.
@@ -244,12 +236,8 @@ func (l lockKey) state(ctx context.Context) (lockState, error) {
 		return lockState{}, replica.Invalid("key",
 			"has a value of the content type %.100q, which is not a lock: choose another name or bucket", v.ContentType)
 	}
-	return lockState{
-		found:  found,
-		lease:  lockrecord.LeaseOf(checks.MetaTo(v.Meta), checks.VersionOf(v)),
-		value:  v.Value,
-		expiry: v.Expiry,
-	}, nil
+	lease := lockrecord.LeaseOf(checks.MetaTo(v.Meta), checks.VersionOf(v))
+	return lockState{State: lockrecord.State{Lease: lease, Value: v.Value}, found: found, expiry: v.Expiry}, nil
 }
 
 // hold writes the lease and the value of s, so that they last for at least ttl from now. It never
@@ -260,12 +248,12 @@ func (l lockKey) hold(ctx context.Context, s lockState, ttl time.Duration) (*rin
 	if err != nil {
 		return nil, err
 	}
-	meta, err := checks.MetaFrom(s.lease.Metadata(), lockrecord.ContentType, l.core.member.State().Settings)
+	meta, err := checks.MetaFrom(s.Lease.Metadata(), lockrecord.ContentType, l.core.member.State().Settings)
 	if err != nil {
 		return nil, err
 	}
 	written, err := l.Replace(ctx, s.found, replica.Write{
-		Value:       s.value,
+		Value:       s.Value,
 		ContentType: lockrecord.ContentType,
 		Meta:        meta,
 		Expiry:      max(expiry, s.expiry),
@@ -273,6 +261,6 @@ func (l lockKey) hold(ctx context.Context, s lockState, ttl time.Duration) (*rin
 	if err != nil {
 		return nil, err
 	}
-	token := cmp.Or(s.lease.Token, uint64(register.Version(written.Context)))
-	return &ringdv1.Lease{LeaseId: s.lease.ID, Token: token, ValidFor: durationpb.New(lockrecord.Trusted(ttl))}, nil
+	token := cmp.Or(s.Lease.Token, uint64(register.Version(written.Context)))
+	return &ringdv1.Lease{LeaseId: s.Lease.ID, Token: token, ValidFor: durationpb.New(lockrecord.Trusted(ttl))}, nil
 }

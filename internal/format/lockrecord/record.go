@@ -1,6 +1,7 @@
 // Package lockrecord defines how a lock is stored in a key, and the rules that all its holders
-// follow. Package client/coord and the members' Locks service both use it, so their locks exclude
-// each other. Programs of earlier releases use the same keys, so the format must not change.
+// follow. Package client/coord and the members' Locks service both decide by these rules, so
+// their locks exclude each other. They differ only in how they read and write the key. Programs of
+// earlier releases use the same keys, so the format must not change.
 //
 // A lock is a strict (linearizable) key. The lock is free while the key has no value. Every write
 // is conditional: it succeeds only if the key is still as the writer has read it.
@@ -13,6 +14,7 @@
 package lockrecord
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -63,6 +65,45 @@ func (l Lease) Metadata() map[string]string {
 		metadata[metaToken] = strconv.FormatUint(l.Token, 10)
 	}
 	return metadata
+}
+
+var (
+	// ErrHeld means that another lease holds the lock.
+	ErrHeld = errors.New("the lock is held")
+	// ErrLost means that a lease no longer holds the lock.
+	ErrLost = errors.New("the lease was lost")
+)
+
+// State is what a read has found in a lock's key. In the zero State, the lock is free.
+type State struct {
+	Lease Lease
+	// Value describes the holder to others.
+	Value []byte
+}
+
+// IsFree reports whether no lease holds the lock.
+func (s State) IsFree() bool { return s.Lease.Token == 0 }
+
+// CheckAcquire returns [ErrHeld] unless the lease with the given id may acquire the lock. It may if
+// the lock is free, or if it holds the lock already, through a write whose answer was lost.
+func (s State) CheckAcquire(id string) error {
+	if s.IsFree() || s.Lease.ID == id {
+		return nil
+	}
+	return fmt.Errorf("%w by %.100q", ErrHeld, s.Value)
+}
+
+// CheckHeldBy returns [ErrLost] unless l holds the lock. Only then may l renew or release it. The
+// tokens have to match too, because a delayed request may have acquired the lock again under the
+// same id, after others have held it.
+func (s State) CheckHeldBy(l Lease) error {
+	switch {
+	case s.IsFree():
+		return fmt.Errorf("%w: the lock has expired or was released", ErrLost)
+	case s.Lease != l:
+		return fmt.Errorf("%w: %.100q holds the lock with the token %d", ErrLost, s.Value, s.Lease.Token)
+	}
+	return nil
 }
 
 // Trusted returns how long a holder may rely on its lock. The time counts from sending the write,

@@ -174,7 +174,7 @@ var coreRows = []row{
 	},
 	{
 		folder: "internal/format/lockrecord", pure: true, std: pureBans,
-		why: "lockrecord is the format of a lock, for clients and members alike",
+		why: "lockrecord is the format and the rules of a lock, for clients and members alike",
 	},
 	{
 		folder: "internal/format/mergepatch", pure: true, std: pureBans,
