@@ -16,7 +16,7 @@ import (
 
 // Admin returns the cluster's Admin service. A call goes to the first address given to [Dial] whose
 // member can be reached, or else to any other member. If that member can't serve the call:
-//   - A read-only call goes to the next member if the first is lost, or its release is too old.
+//   - A read-only call goes to the next member if the first is lost.
 //   - A call that changes something returns [ErrUnknown] if the member is lost during the call.
 //   - If no member accepts a call and one of them is starting, the call waits for up to the
 //     client's Timeout. Status does not wait.
@@ -112,7 +112,7 @@ rounds:
 			if !last.fromMember || err.fromMember || isUnknownWrite {
 				last = err
 			}
-			isRetryableRead := reads && (!err.final() || err.unimplemented)
+			isRetryableRead := reads && !err.final()
 			isUnreachable := err.Code == CodeUnavailable && !err.MaybeApplied && !err.Lasting
 			again := err.rejection != nil || isRetryableRead || isUnreachable
 			if !again || ctx.Err() != nil {

@@ -28,7 +28,6 @@ func TestWhichAdminCallsAreRepeated(t *testing.T) {
 		{told(unavailable), results(client.ErrUnavailable, 2, false), results(client.ErrUnknown, 2, true)},
 		{told(`error{code:13}`), results(client.ErrInternal, 2, false), results(client.ErrInternal, 1, false)},
 		{told(`error{code:14 lasting:true}`), results(client.ErrUnavailable, 1, false), results(client.ErrUnavailable, 1, false)},
-		{status.Error(codes.Unimplemented, "an old member"), results(client.ErrUnavailable, 2, false), results(client.ErrInvalid, 1, false)},
 		{told(denied), results(client.ErrDenied, 1, false), results(client.ErrDenied, 1, false)},
 	} {
 		with(t, 2, func(t *testing.T, f *cluster) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -13,26 +12,18 @@ import (
 
 // CreateStrict creates the bucket type as a strict one, with the cluster's defaults. If a strict
 // type of that name exists already, CreateStrict succeeds, and the caller need not be an
-// administrator. It fails if the type exists and is not strict, or if a member runs a release
-// without strict keys. For other properties, use [BucketType.Declare].
+// administrator. It fails if the type exists and is not strict. For other properties, use
+// [BucketType.Declare].
 func (t *BucketType) CreateStrict(ctx context.Context) error {
 	if err := t.requireStrict(ctx); !errors.Is(err, ErrNotFound) {
 		return err
 	}
-	if err := t.c.requireStrictMembers(ctx); err != nil {
-		return err
-	}
 	request := &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: t.name, Strict: true}}
-	created, err := t.c.Admin().CreateBucketType(ctx, request)
-	if err != nil {
+	if _, err := t.c.Admin().CreateBucketType(ctx, request); err != nil {
 		if _, unknown := t.Strict(ctx); unknown == nil {
 			return t.requireStrict(ctx) // the type was created meanwhile
 		}
 		return err
-	}
-	if !created.GetBucketType().GetStrict() {
-		return invalid("strict",
-			"the member's release has no strict keys, and has created a type that is not strict: upgrade all members, and choose another name")
 	}
 	t.c.typeState(t.name).learn(true)
 	return nil
@@ -44,25 +35,6 @@ func (t *BucketType) requireStrict(ctx context.Context) error {
 	if err == nil && !strict {
 		return invalid("strict",
 			"bucket type "+t.name+" exists and is not strict, and that can't be changed: choose another name")
-	}
-	return err
-}
-
-// strictCapability is the capability that members announce if they support strict bucket types.
-const strictCapability = "strict-keys"
-
-// requireStrictMembers returns an error if a member runs a release without strict keys. Such a
-// member would create a type that is not strict.
-func (c *Client) requireStrictMembers(ctx context.Context) error {
-	status, err := c.Admin().Status(ctx, &ringdv1.StatusRequest{})
-	for _, m := range status.GetMembers() {
-		if m.State != "gone" && !slices.Contains(m.Capabilities, strictCapability) {
-			return &Error{
-				Code:    CodePrecondition,
-				Op:      "CreateBucketType",
-				Message: "member " + m.Name + " runs a release without strict bucket types: first upgrade all members",
-			}
-		}
 	}
 	return err
 }
@@ -264,11 +236,9 @@ func (c *Client) describeAt(ctx context.Context, e *endpoint, s *bucketTypeState
 	}
 	got, failure := ringdv1.NewAdminClient(cc).DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: s.name})
 	if failure != nil {
-		// A server that does not implement DescribeBucketType has no strict types.
-		if err = fromStatus(failure); !err.unimplemented {
-			err.Address = e.address
-			return err
-		}
+		err = fromStatus(failure)
+		err.Address = e.address
+		return err
 	}
 	s.routing.Store(routingOf(got.GetBucketType())) // store first: s.learn unblocks hedges, which read s.routing
 	s.learn(got.GetBucketType().GetStrict())

@@ -20,18 +20,15 @@ func (m *member) CreateBucketType(_ context.Context, r *ringdv1.CreateBucketType
 func TestCreateStrict(t *testing.T) {
 	for name, c := range map[string]struct {
 		exists, strict bool
-		oldMember      string // the state of a member without strict keys
 		want           string
 		creates        int
 	}{
-		"a new type":        {oldMember: "gone", want: "<nil>", creates: 1},
-		"an older member":   {oldMember: "active", want: "member old runs a release without"},
+		"a new type":        {want: "<nil>", creates: 1},
 		"strict already":    {exists: true, strict: true, want: "<nil>"},
 		"exists, but plain": {exists: true, want: "exists and is not strict"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			with(t, 3, func(t *testing.T, f *cluster) {
-				f.statusMembers = []*ringdv1.Member{{Name: "new", Capabilities: []string{"strict-keys"}}, {Name: "old", State: c.oldMember}}
 				f.describe = func(*member) (bool, error) {
 					if !c.exists {
 						return false, status.Error(codes.NotFound, "no such type")

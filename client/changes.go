@@ -189,9 +189,6 @@ func (o *changesOp) run(ctx context.Context) {
 		err.Op = "changes"
 		err.Bucket = o.bucket.name
 		err.cause = o.c.interruption(ctx)
-		if err.unimplemented {
-			err.Message = "the member runs a release without change feeds"
-		}
 		if err.cause != nil || err.final() {
 			o.yield(Events{}, err)
 			return
@@ -270,9 +267,6 @@ func (o *changesOp) streamInGroup(ctx context.Context, cancel context.CancelFunc
 }
 
 func (o *changesOp) deliver(r *ringdv1.ChangesResponse) error {
-	if o.collection != nil && !r.OfCollection {
-		return &Error{Code: CodePrecondition, Message: "the member runs a release without collections"}
-	}
 	o.at = o.at.with(r.Positions)
 	o.hasRead = true
 	if r.CaughtUp {

@@ -92,8 +92,7 @@ func (b *Bucket) BatchDelete(ctx context.Context, items []DeleteItem, opts ...De
 	return results
 }
 
-// callBatchDelete is the batchCall for deletes. If the member's release lacks BatchDelete, the call
-// fails, and the client sends the deletes individually.
+// callBatchDelete is the batchCall for deletes.
 func callBatchDelete(
 	ctx context.Context, cc grpc.ClientConnInterface, ops []operation, timeout time.Duration,
 ) ([]*ringdv1.PipelineResponse, error) {

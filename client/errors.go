@@ -129,9 +129,6 @@ type Error struct {
 	exceedsMessageSize bool
 	// inParts is true if the key is too large for one answer, but can be read in parts.
 	inParts bool
-	// unimplemented is true if the member does not implement the gRPC method. A member that runs a
-	// later release may implement it.
-	unimplemented bool
 	// refusal is the response to a transaction whose conditions failed. The field mayBeFinal is true if
 	// a retry can prove that no attempt of the transaction will ever be applied. That is possible if a
 	// failed condition is on a version, or if the transaction is exactly-once.
@@ -285,31 +282,6 @@ func fromStatus(err error) *Error {
 	case codes.Unimplemented, codes.Unauthenticated:
 		// A member sends these without an ErrorDetail, for an unknown method and for a client without TLS.
 		e.MaybeApplied = false
-		e.unimplemented = st.Code() == codes.Unimplemented
 	}
 	return e
-}
-
-// isUnknownToMember reports whether a member refused a request because its release does not know
-// that kind of request. No attempt was applied then.
-func isUnknownToMember(err error) bool {
-	e, ok := errors.AsType[*Error](err)
-	if !ok || e.Code != CodeInvalid {
-		return false
-	}
-	// On the Pipeline stream, a member reports an unknown kind of request as an invalid field
-	// "request". The client's own checkMessage uses that field too, so check where the error came
-	// from.
-	isUnknownOnStream := e.fromMember && e.Field == "request"
-	return e.unimplemented || isUnknownOnStream
-}
-
-// explainOldMember returns err. If the member's release lacks the operation, it replaces the
-// message with advice to upgrade.
-func explainOldMember(err error) error {
-	if e, ok := errors.AsType[*Error](err); ok && isUnknownToMember(err) {
-		e.Field = ""
-		e.Message = "the member runs a release without this operation: upgrade it"
-	}
-	return err
 }

@@ -2,15 +2,12 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/base/clock"
 )
 
 // Expire makes the value of a strict key expire after ttl, which has to be above 0. If the key has no
@@ -82,54 +79,13 @@ func (e *expireOp) message(timeout time.Duration) *ringdv1.PipelineRequest {
 func (b *Bucket) expire(ctx context.Context, e *expireOp) (Written, error) {
 	r, err := b.c.do(ctx, e)
 	switch answer := r.GetExpire(); {
-	case isUnknownToMember(err):
-		return b.expireByPut(ctx, e)
 	case err != nil:
 		return Written{}, err
 	case !answer.GetFound():
-		return Written{}, e.refusal(CodeNotFound, "the key has no value")
+		notFound := &Error{Code: CodeNotFound, Message: "the key has no value"}
+		e.annotate(notFound)
+		return Written{}, notFound
 	default:
 		return Written{Context: answer.GetContext(), Version: answer.GetVersion()}, nil
-	}
-}
-
-func (e *expireOp) refusal(code Code, message string) *Error {
-	err := &Error{Code: code, Message: message}
-	e.annotate(err)
-	return err
-}
-
-// expireByPut changes the expiry by reading the value and writing it back. It is used with members
-// whose release lacks the Expire call.
-func (b *Bucket) expireByPut(ctx context.Context, e *expireOp) (Written, error) {
-	ctx, cancel := b.c.withProgressTimeout(ctx)
-	defer cancel()
-	for retries := 0; ; retries++ {
-		o, err := b.Get(ctx, e.key.key)
-		needsSameContext := e.settings.ifMatch && !e.settings.needsAnyValue()
-		switch {
-		case err != nil && o.Context == nil:
-			return Written{}, err
-		case e.settings.ifMatch && err != nil, needsSameContext && !slices.Equal(o.Context, e.settings.context):
-			return Written{}, e.refusal(CodePrecondition,
-				"if_match: the key has no value, or was written since the context was read")
-		case err != nil:
-			return Written{}, err
-		}
-		asAsked := putOption(func(p *putOp) {
-			p.settings = e.settings
-			p.ttl = e.ttl
-			p.expiry = e.expiry
-			p.settings.ifExists = false // IfMatch below implies that the key exists
-		})
-		v := o.Siblings[0]
-		w, err := b.Put(ctx, e.key.key, v.Value, asAsked, ContentType(v.ContentType),
-			Metadata(v.Metadata), IfMatch(o.Context))
-		if !errors.Is(err, ErrPrecondition) && !errors.Is(err, ErrAborted) {
-			return Written{Context: w.Context, Version: w.Version}, err
-		}
-		if !clock.Sleep(ctx, jitter(retries)) {
-			return Written{}, e.refusal(CodeAborted, "every attempt conflicted with a concurrent write of the key")
-		}
 	}
 }

@@ -10,3 +10,12 @@ func (c *Client) BytesInFlight() (n int) {
 	}
 	return n
 }
+
+// UseUnaryCalls makes the client send each request in a call of its own, as it does to an embedded member.
+func (c *Client) UseUnaryCalls() {
+	for _, e := range c.topology.current.Load().members {
+		e.mu.Lock()
+		e.mu.unary = true
+		e.mu.Unlock()
+	}
+}

@@ -24,12 +24,8 @@ func (m *member) Pipeline(stream grpc.BidiStreamingServer[ringdv1.PipelineReques
 		cut()
 	}()
 	m.mu.Lock()
-	none := m.mu.noPipeline
 	m.mu.cut = append(m.mu.cut, cut)
 	m.mu.Unlock()
-	if none {
-		return status.Error(codes.Unimplemented, "no pipelines here")
-	}
 	frames := make(chan *ringdv1.PipelineRequests)
 	go func() { // ends with the stream
 		defer close(frames)

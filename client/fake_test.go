@@ -40,8 +40,6 @@ type cluster struct {
 	describe func(m *member) (strict bool, err error)
 	// bucketType, if not nil, answers DescribeBucketType in place of describe.
 	bucketType *ringdv1.BucketType
-	// statusMembers are the members that Status lists.
-	statusMembers []*ringdv1.Member
 
 	mu struct {
 		sync.Mutex
@@ -82,14 +80,13 @@ type member struct {
 
 	mu struct {
 		sync.Mutex
-		server     *grpc.Server
-		mem        *bufconn.Listener
-		cut        []context.CancelFunc // of streams
-		hook       hook
-		noPipeline bool
-		quick      bool          // acknowledge puts and do nothing, for benchmarks
-		deaf       chan struct{} // closed when the member listens again
-		conns      []*blackholeConn
+		server *grpc.Server
+		mem    *bufconn.Listener
+		cut    []context.CancelFunc // of streams
+		hook   hook
+		quick  bool          // acknowledge puts and do nothing, for benchmarks
+		deaf   chan struct{} // closed when the member listens again
+		conns  []*blackholeConn
 	}
 }
 
@@ -310,7 +307,7 @@ func (h memberHealth) Check(ctx context.Context, _ *healthpb.HealthCheckRequest)
 
 func (m *member) Status(ctx context.Context, _ *ringdv1.StatusRequest) (*ringdv1.StatusResponse, error) {
 	m.hear(ctx)
-	return &ringdv1.StatusResponse{ClusterId: m.c.id, Members: m.c.statusMembers, Self: &ringdv1.Member{Id: m.id, GrpcAddress: m.address}}, ctx.Err()
+	return &ringdv1.StatusResponse{ClusterId: m.c.id, Self: &ringdv1.Member{Id: m.id, GrpcAddress: m.address}}, ctx.Err()
 }
 
 func (m *member) Ring(ctx context.Context, _ *ringdv1.RingRequest) (*ringdv1.RingResponse, error) {
@@ -342,7 +339,7 @@ func (m *member) DescribeBucketType(ctx context.Context, r *ringdv1.DescribeBuck
 		return &ringdv1.DescribeBucketTypeResponse{BucketType: m.c.bucketType}, nil
 	}
 	if m.c.describe == nil {
-		return m.UnimplementedAdminServer.DescribeBucketType(ctx, r)
+		return &ringdv1.DescribeBucketTypeResponse{}, nil
 	}
 	strict, err := m.c.describe(m)
 	return &ringdv1.DescribeBucketTypeResponse{BucketType: &ringdv1.BucketType{Name: r.Name, Strict: strict}}, err

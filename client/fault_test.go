@@ -106,11 +106,11 @@ func TestDeadConnectionIsReplaced(t *testing.T) {
 func TestRefusedConnectionLeavesNoDoubt(t *testing.T) {
 	for _, calls := range []bool{false, true} {
 		with(t, 3, func(t *testing.T, f *cluster) {
-			for _, m := range f.members {
-				m.mu.noPipeline = calls
-			}
 			c := f.client(t, nil)
 			defer c.Close()
+			if calls {
+				c.UseUnaryCalls()
+			}
 			f.connect(t, c)
 			f.members[1].kill()
 			synctest.Wait()
@@ -391,11 +391,9 @@ func TestInFlightIsBounded(t *testing.T) {
 
 func TestWithoutPipeline(t *testing.T) {
 	with(t, 3, func(t *testing.T, f *cluster) {
-		for _, m := range f.members {
-			m.mu.noPipeline = true
-		}
 		c := f.client(t, nil)
 		defer c.Close()
+		c.UseUnaryCalls()
 		b := c.Bucket("b")
 		for i := range 20 {
 			if _, err := b.Put(t.Context(), fmt.Sprint(i), []byte("v")); err != nil {

@@ -34,7 +34,7 @@ func (b *Bucket) Insert(ctx context.Context, prefix string, value []byte, opts .
 	}
 	r, err := b.c.do(ctx, op)
 	if err != nil {
-		return "", Written{}, explainOldMember(err)
+		return "", Written{}, err
 	}
 	answer := r.GetInsert()
 	return string(answer.GetKey()), Written{

@@ -218,7 +218,6 @@ func TestErrorsOfGRPC(t *testing.T) {
 	}
 	for failure, want := range outcomes {
 		with(t, 1, func(t *testing.T, f *cluster) {
-			f.members[0].mu.noPipeline = true
 			c := f.client(t, intercept(func(_ context.Context, method string, _ any) error {
 				if method == "Put" {
 					return failure
@@ -226,6 +225,7 @@ func TestErrorsOfGRPC(t *testing.T) {
 				return nil
 			}))
 			defer c.Close()
+			c.UseUnaryCalls()
 			is(t, errOf(c.Bucket("b").Put(t.Context(), "k", nil)), want)
 			if failure == errTooLarge { // it may be the answer that was too large
 				is(t, errOf(c.Bucket("b").Put(t.Context(), "k", nil, client.ReturnBody())), client.ErrUnknown)

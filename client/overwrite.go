@@ -18,9 +18,7 @@ func (b *Bucket) putOver(ctx context.Context, p *putOp) (Written, error) {
 	ctx, cancel := b.c.withProgressTimeout(ctx)
 	defer cancel()
 	if p.isReadByMember {
-		if w, err := b.c.sendOverwrite(ctx, p); !isUnknownToMember(err) {
-			return w, err
-		}
+		return b.c.sendOverwrite(ctx, p)
 	}
 	if err := b.readOverwritten(ctx, p)[0]; err != nil {
 		return Written{}, err

@@ -2,12 +2,9 @@ package client
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/format/knownerror"
 )
 
 // Patch changes fields of a strict key's JSON value by a merge patch (RFC 7396):
@@ -75,20 +72,10 @@ func (p *putOp) inBatch() operation {
 
 func (c *Client) patch(ctx context.Context, op *patchOp) (Written, error) {
 	r, err := c.do(ctx, op)
-	if e, ok := errors.AsType[*Error](err); ok && op.isUnknownFormat(e) {
-		e.unimplemented = true
-	}
 	if err != nil {
-		return Written{}, explainOldMember(err)
+		return Written{}, err
 	}
 	return op.result(r.GetPatch()), nil
-}
-
-// isUnknownFormat reports whether e comes from a member that knows only merge patches. Such a member
-// sees an empty one, and refuses it as malformed.
-func (op *patchOp) isUnknownFormat(e *Error) bool {
-	isWellFormed := op.format == wholeValue || json.Valid(op.value)
-	return isWellFormed && knownerror.OnlyMergePatches.Matches(e.Field, e.Message)
 }
 
 // change returns the part of the request that a transaction takes too.

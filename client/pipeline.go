@@ -191,11 +191,7 @@ func (e *endpoint) hasSentOn(stream *pipelineStream) bool {
 }
 
 // streamEnded fails the attempts of a stream that has ended with failure, and returns their error.
-// If the member does not implement Pipeline, it restarts them instead, and returns nil.
 func (e *endpoint) streamEnded(stream *pipelineStream, failure error) *Error {
-	if status.Code(failure) == codes.Unimplemented && e.toUnary(stream) {
-		return nil
-	}
 	err := connectionClosed()
 	if e.ctx.Err() == nil {
 		err = e.streamError(failure)
@@ -326,30 +322,6 @@ func matchesRequest(r *ringdv1.PipelineResponse, to *ringdv1.PipelineRequest) bo
 		return r.GetFetch() != nil
 	}
 	return r.GetDelete() != nil
-}
-
-// toUnary switches the endpoint to unary calls, because the member does not implement Pipeline. It
-// restarts the attempts that are queued or were sent on the refused stream. It returns false if the
-// endpoint is closed.
-func (e *endpoint) toUnary(refused *pipelineStream) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.mu.unary = true
-	if e.mu.closed {
-		return false
-	}
-	for _, a := range e.mu.sent {
-		if a.stream == refused {
-			e.startUnaryLocked(a)
-		}
-	}
-	for _, a := range e.mu.queue {
-		a.index = -1
-		e.startUnaryLocked(a)
-	}
-	clear(e.mu.queue)
-	e.mu.queue = e.mu.queue[:0]
-	return true
 }
 
 func hasDetail(err error) bool {

@@ -114,8 +114,6 @@ func (c *Client) tryForTopics(ctx context.Context, try func(*endpoint) *Error) (
 			switch {
 			case err == nil || err.MaybeApplied:
 				return err
-			case err.unimplemented:
-				err.Message = "the member runs a release without topics"
 			case !err.final():
 				transient = err
 			case err.rejection == nil:
@@ -127,9 +125,6 @@ func (c *Client) tryForTopics(ctx context.Context, try func(*endpoint) *Error) (
 			if ctx.Err() != nil {
 				return last
 			}
-		}
-		if transient != nil && last.unimplemented {
-			last = transient
 		}
 		if transient == nil {
 			return last

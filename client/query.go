@@ -144,7 +144,7 @@ func (b *Bucket) QueryPages(ctx context.Context, q Query, opts ...ListOption) it
 			return nil, nil, err
 		}
 		got := new(ringdv1.QueryResponse)
-		method, request := oldestFormOf(&ringdv1.FindRequest{
+		request := &ringdv1.FindRequest{
 			BucketType: b.bucketType,
 			Bucket:     []byte(b.name),
 			Index:      q.Index,
@@ -155,44 +155,16 @@ func (b *Bucket) QueryPages(ctx context.Context, q Query, opts ...ListOption) it
 			Values:     q.Values,
 			Cursor:     l.cursor,
 			R:          l.settings.r,
-		})
-		err = b.invokeRangeCall(ctx, q.KeyPrefix, method, request, got)
+		}
+		err = b.invokeRangeCall(ctx, q.KeyPrefix, ringdv1.Queries_Find_FullMethodName, request, got)
 		l.settings.reportNotes(got.Notes)
 		for _, item := range got.Items {
 			items = append(items, Match{
 				rangeItemOf(item.Key, item.Siblings, item.Context), string(item.Term), item.IsNumber,
 			})
 		}
-		return items, got.Cursor, explainOldMember(err)
+		return items, got.Cursor, err
 	})
-}
-
-// oldestFormOf returns the method and the request for a query. It uses Indexes.Query where that
-// method can express the query, because members of earlier releases support it too.
-func oldestFormOf(r *ringdv1.FindRequest) (method string, request any) {
-	t := r.Terms
-	if len(t.Equal) > 1 || len(t.After)+len(t.Before) > 0 {
-		return ringdv1.Queries_Find_FullMethodName, r
-	}
-	old := &ringdv1.QueryRequest{
-		BucketType: r.BucketType,
-		Bucket:     r.Bucket,
-		Index:      r.Index,
-		Prefix:     t.Prefix,
-		From:       t.From,
-		To:         t.To,
-		AsText:     t.AsText,
-		KeyPrefix:  r.KeyPrefix,
-		Reverse:    r.Reverse,
-		Limit:      r.Limit,
-		Values:     r.Values,
-		Cursor:     r.Cursor,
-		R:          r.R,
-	}
-	if len(t.Equal) == 1 {
-		old.Equal = t.Equal[0]
-	}
-	return ringdv1.Indexes_Query_FullMethodName, old
 }
 
 // CountMatches counts what [Bucket.Query] would yield without a limit, so a key counts once for
@@ -219,7 +191,7 @@ func (b *Bucket) CountMatches(ctx context.Context, q Query, opts ...ReadOption) 
 		got := new(ringdv1.CountMatchesResponse)
 		err := b.invokeRangeCall(ctx, q.KeyPrefix, ringdv1.Queries_CountMatches_FullMethodName, request, got)
 		if err != nil {
-			return 0, explainOldMember(err)
+			return 0, err
 		}
 		if got.Matches != nil {
 			s.reportNotes(got.Notes)

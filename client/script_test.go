@@ -45,11 +45,11 @@ func scriptedType(t *testing.T, isStrict bool, body func(t *testing.T, s *script
 		t.Run(name, func(t *testing.T) {
 			with(t, 3, func(t *testing.T, f *cluster) {
 				f.describe = func(*member) (bool, error) { return isStrict, nil }
-				for _, m := range f.members {
-					m.mu.noPipeline = unary
-				}
 				c := f.client(t, nil)
 				defer c.Close()
+				if unary {
+					c.UseUnaryCalls()
+				}
 				s := &script{t: t}
 				f.setHook(s.answer)
 				body(t, s, c.BucketType("t").Bucket("b"))

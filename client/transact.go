@@ -214,7 +214,7 @@ func (c *Client) Transact(ctx context.Context, t Transaction, opts ...WriteOptio
 			e.Message = ""
 			e.cause = failed
 		}
-		return Committed{}, explainOldMember(e)
+		return Committed{}, e
 	}
 	out := Committed{Replayed: r.GetTransact().GetReplayed(), RequestID: op.id}
 	for _, result := range r.GetTransact().GetResults() {

@@ -52,7 +52,6 @@ func TestTransactions(t *testing.T) {
 	t.Run("the limits are reached", b.testLargest)
 	t.Run("wrong requests", b.testRefusals)
 	t.Run("lost answers", b.testLostAnswers)
-	t.Run("an earlier release", b.testEarlierRelease)
 	t.Run("the function sees its writes", b.testFunction)
 	t.Run("the function's error needs consistent reads", b.testFunctionFails)
 	t.Run("the function fills no key", b.testFunctionAtBusyKeys)
@@ -297,12 +296,6 @@ func (b bank) testLostAnswers(t *testing.T) {
 			t.Errorf("the function was called %d times for %s", calls, key)
 		}
 	}
-}
-
-func (b bank) testEarlierRelease(t *testing.T) {
-	c := b.dial(t, tampering(func(r *ringdv1.PipelineRequest) { r.Request = nil }, nil))
-	_, err := c.Transact(t.Context(), client.Transaction{Then: operations{b.bucket(t).DeleteOp("a")}})
-	wantError(t, err, client.ErrInvalid, "upgrade it")
 }
 
 func (b bank) testFunction(t *testing.T) {

@@ -31,8 +31,8 @@ func TestPatternsMatchByReason(t *testing.T) {
 		if e := reason.Errorf("other words"); !p.Matches(e.Field, e.Message) {
 			t.Errorf("%v misses the reworded error %#v", p, e)
 		}
-		if !p.Matches("", "an older release says: "+p.Phrase) {
-			t.Errorf("%v misses the error of an older release", p)
+		if p.Phrase != "" && !p.Matches("", "another error quotes: "+p.Phrase) {
+			t.Errorf("%v misses the quoted error", p)
 		}
 		if e := replica.Invalid("key", "%s is too long", p.Phrase); p.Matches(e.Field, e.Message) {
 			t.Errorf("%v matches %#v", p, e)

@@ -4,6 +4,7 @@
 package fakecluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -58,11 +59,10 @@ type Cluster struct {
 // New starts members on ports of their own, and stops them with the test.
 func New(t testing.TB, members int, options ...grpc.ServerOption) *Cluster {
 	t.Helper()
-	return NewMonitored(t, members, nil, options...)
+	return NewMonitored(t, members, healthyMonitor{}, options...)
 }
 
-// NewMonitored does what New does, and lets all members serve monitor. If monitor is nil, the
-// members lack that service, as those of an earlier release do.
+// NewMonitored does what New does, and lets all members serve monitor.
 func NewMonitored(t testing.TB, members int, monitor ringdv1.MonitorServer, options ...grpc.ServerOption) *Cluster {
 	t.Helper()
 	c := new(Cluster)
@@ -85,9 +85,7 @@ func NewMonitored(t testing.TB, members int, monitor ringdv1.MonitorServer, opti
 		ringdv1.RegisterAccountsServer(s, &accountsServer{c: c})
 		ringdv1.RegisterRecordsServer(s, ringdv1.UnimplementedRecordsServer{}) // only a Script answers
 		ringdv1.RegisterCutsServer(s, ringdv1.UnimplementedCutsServer{})       // likewise
-		if monitor != nil {
-			ringdv1.RegisterMonitorServer(s, monitor)
-		}
+		ringdv1.RegisterMonitorServer(s, monitor)
 		c.servers = append(c.servers, s)
 		var served sync.WaitGroup
 		served.Go(func() {
@@ -174,4 +172,13 @@ type emptyKVServer struct{ ringdv1.UnimplementedKVServer }
 
 func (emptyKVServer) ListBuckets(*ringdv1.ListBucketsRequest, ringdv1.KV_ListBucketsServer) error {
 	return nil
+}
+
+// healthyMonitor reports that there is no alarm, and answers no other call.
+type healthyMonitor struct {
+	ringdv1.UnimplementedMonitorServer
+}
+
+func (healthyMonitor) Health(context.Context, *ringdv1.HealthRequest) (*ringdv1.HealthResponse, error) {
+	return &ringdv1.HealthResponse{Well: true, Summary: "all is well"}, nil
 }

@@ -115,18 +115,5 @@ func Call[S any, Q, R proto.Message](
 	})
 }
 
-// EarlierRelease is the explanation shown to the user when a member does not implement an RPC.
-const EarlierRelease = "the member asked runs an earlier release"
-
-// WithMonitor is like WithClient, but advises an upgrade if the member does not implement the RPC.
-func (s *Session) WithMonitor(cmd *cobra.Command, do func(context.Context, *client.Client) error) error {
-	err := s.WithClient(cmd, do)
-	if exit.IsUnimplemented(err) {
-		return exit.New(exit.Failed, "upgrade it, or name an upgraded member with --addr", "%s, which can't answer %q",
-			EarlierRelease, cmd.CommandPath())
-	}
-	return err
-}
-
 // ExplainTimeout bounds a request that only serves to explain a failure or a delay.
 const ExplainTimeout = time.Second

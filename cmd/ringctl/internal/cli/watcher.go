@@ -7,7 +7,6 @@ import (
 	"io"
 	"time"
 
-	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/bulk/retry"
@@ -28,7 +27,7 @@ func (w *Poller) Run(ctx context.Context, pause time.Duration, ask func() error)
 		case ctx.Err() != nil:
 			return nil
 		case err == nil:
-		case retry.Transient(err), errors.Is(err, io.EOF), w.Answered && exit.IsUnimplemented(err):
+		case retry.Transient(err), errors.Is(err, io.EOF):
 			w.RecordFailure(err)
 		default:
 			return err

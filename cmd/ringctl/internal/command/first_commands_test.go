@@ -16,15 +16,7 @@ import (
 )
 
 func TestCommandsWaitForAStartingMember(t *testing.T) {
-	t.Run("release 0.4", func(t *testing.T) {
-		checkCommandsWait(t, &ringdv1.ErrorDetail{Code: int32(codes.Unavailable), Message: "the member is starting, or stopping"})
-	})
-	t.Run("other words", func(t *testing.T) {
-		checkCommandsWait(t, &ringdv1.ErrorDetail{Code: int32(codes.Unavailable), Field: "starting", Message: "other words"})
-	})
-}
-
-func checkCommandsWait(t *testing.T, detail *ringdv1.ErrorDetail) {
+	detail := &ringdv1.ErrorDetail{Code: int32(codes.Unavailable), Field: "starting", Message: "other words"}
 	refusal, err := status.New(codes.Unavailable, detail.Message).WithDetails(detail)
 	must(err)
 	var refusalsLeft atomic.Int32

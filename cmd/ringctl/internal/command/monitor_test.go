@@ -174,14 +174,6 @@ func TestStatusHealth(t *testing.T) {
 	hasAll(t, s.ok("status"), "health      alarms are unknown: ", "leader      node0")
 }
 
-func TestMonitorOfAnEarlierRelease(t *testing.T) {
-	s := start(t)
-	for _, typed := range []string{"alarms", "alarms disk_low", "alarms --watch", "alarms --follow", "events --level warn", "events --follow", "events --watch", "top", "top --watch", "capacity"} {
-		s.fails(exit.Failed, "earlier release", strings.Fields(typed)...)
-	}
-	hasAll(t, s.ok("status"), "alarms are unknown: the member asked runs an earlier release")
-}
-
 func TestMonitorTypedWrong(t *testing.T) {
 	s := start(t)
 	for typed, says := range map[string]string{

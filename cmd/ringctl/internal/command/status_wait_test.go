@@ -31,12 +31,8 @@ func TestStatusWaitsForAllReports(t *testing.T) {
 	// The members of the fake cluster always have a warning.
 	hasAll(t, startMonitored(t, nil, silent, &ringdv1.HealthResponse{Well: true}).ok("status", "--wait", "1h"), "no alarm, but 1 warning")
 
-	// Waiting would change neither of these.
+	// Waiting would not change an alarm.
 	hasAll(t, startMonitored(t, alarmed("disk_low")).ok("status", "--wait", "1m"), "disk_low")
-	old := &ringdv1.HealthResponse{Unanswered: []*ringdv1.Unanswered{{Member: "node2", Reason: "it runs an earlier release, which does not report how it is doing"}}}
-	hasAll(t, startMonitored(t, old).ok("status", "--wait", "1m"), "earlier release")
-	reworded := &ringdv1.HealthResponse{Unanswered: []*ringdv1.Unanswered{{Member: "node2", Reason: "other words", EarlierRelease: true}}}
-	hasAll(t, startMonitored(t, reworded).ok("status", "--wait", "1m"), "other words")
 }
 
 func TestStatusWaitsForLostData(t *testing.T) {

@@ -92,7 +92,7 @@ var allAdvice = []errorHint{
 var command = regexp.MustCompile(`ringctl [a-z-]+`)
 
 // adviceFor returns the hint from allAdvice that matches an error message. It returns "" if there is
-// none, or if the message already names the command, as messages of earlier releases do.
+// none, or if the message already names the command.
 func adviceFor(field, message string) string {
 	for _, a := range allAdvice {
 		if a.to.Matches(field, message) && !strings.Contains(message, command.FindString(a.text)) {

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cmd/ringctl/internal/buckettypes"
 	"github.com/ringd/ringd/internal/bulk/records"
 	"github.com/ringd/ringd/internal/format/counts"
 )
@@ -39,16 +38,6 @@ func (r *restorer) configure(ctx context.Context) error {
 			return fmt.Errorf("bucket type %s is read-only in this cluster, which is a standby: restore the other types with --bucket-type, and this one at the main site", t.Name)
 		}
 	}
-	names := slices.Sorted(maps.Keys(r.types))
-	for _, name := range names {
-		needed := r.types[name]
-		if present[name] != nil && !records.HasFeed(needed) {
-			needed = quotasOf(needed)
-		}
-		if err := buckettypes.CheckMembers(ctx, admin, needed); err != nil {
-			return fmt.Errorf("restoring bucket type %s: %w", name, err)
-		}
-	}
 	if err := r.raiseVersionFloor(ctx, admin, present); err != nil {
 		return fmt.Errorf("raising the versions of strict keys: %w", err)
 	}
@@ -57,7 +46,7 @@ func (r *restorer) configure(ctx context.Context) error {
 			return fmt.Errorf("restoring the settings: %w", err)
 		}
 	}
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(r.types)) {
 		if err := r.refuseGroups(ctx, r.types[name]); err != nil {
 			return fmt.Errorf("restoring bucket type %s: %w", name, err)
 		}

@@ -6,7 +6,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/internal/bulk/records"
 )
 
@@ -32,8 +31,8 @@ func (r *restorer) refuseGroups(ctx context.Context, saved *ringdv1.BucketType) 
 	done, err := ringdv1.NewGroupsClient(r.Cluster.Client.Conn()).RefuseRestoredGroups(ctx, ask)
 	const anew = `drop what its readers have built, and run "ringctl changes BUCKET --group NAME --delete-group"`
 	switch {
-	case exit.IsUnimplemented(err), errors.Is(err, client.ErrDenied):
-		r.notef("the groups that read bucket type %s in the cluster of the backup will NOT be told that they have missed changes, because that needs an administrator of the type and upgraded members. For each, %s", saved.Name, anew)
+	case errors.Is(err, client.ErrDenied):
+		r.notef("the groups that read bucket type %s in the cluster of the backup will NOT be told that they have missed changes, because that needs an administrator of the type. For each, %s", saved.Name, anew)
 	case err != nil:
 		return err
 	case done.RefusingNew:

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cmd/ringctl/internal/buckettypes"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 )
 
@@ -39,10 +38,16 @@ func (r *restorer) storeType(
 		r.journal.postpone(&r.journal.state.PostponedQuotas, wanted.Name)
 	}
 	if present == nil {
-		_, err = buckettypes.Create(ctx, admin, &ringdv1.CreateBucketTypeRequest{BucketType: wanted, Restored: true})
+		_, err = admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: wanted, Restored: true})
 	} else {
-		_, err = buckettypes.Update(ctx, admin, wanted)
+		err = r.updateType(ctx, wanted)
 	}
+	return err
+}
+
+// updateType applies the options that are set in t to the existing bucket type.
+func (r *restorer) updateType(ctx context.Context, t *ringdv1.BucketType) error {
+	_, err := r.Cluster.Client.Admin().UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: t})
 	return err
 }
 
@@ -77,12 +82,12 @@ func quotasOf(t *ringdv1.BucketType) *ringdv1.BucketType {
 func (r *restorer) restoreLimits(ctx context.Context) error {
 	for _, name := range r.journal.state.PostponedRates {
 		t := &ringdv1.BucketType{Name: name, RequestRate: new(r.types[name].GetRequestRate())}
-		if _, err := buckettypes.Update(ctx, r.Cluster.Client.Admin(), t); err != nil {
+		if err := r.updateType(ctx, t); err != nil {
 			return fmt.Errorf("restoring the request_rate of bucket type %s: %w", name, err)
 		}
 	}
 	for _, name := range r.journal.state.PostponedQuotas {
-		if _, err := buckettypes.Update(ctx, r.Cluster.Client.Admin(), quotasOf(r.types[name])); err != nil {
+		if err := r.updateType(ctx, quotasOf(r.types[name])); err != nil {
 			return fmt.Errorf("restoring the quotas of bucket type %s: %w", name, err)
 		}
 	}

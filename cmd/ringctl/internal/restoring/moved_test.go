@@ -49,7 +49,7 @@ func TestOverwriteDeletesNoRedisKeyThatHasMoved(t *testing.T) {
 	c.Overwrite = true
 	_, err := c.restore(b, func(request any) (any, error) {
 		if _, ok := request.(*ringdv1.StatusRequest); ok {
-			return &ringdv1.StatusResponse{ClusterId: fakecluster.ClusterID, UptimeSeconds: 3600}, nil // without older members
+			return &ringdv1.StatusResponse{ClusterId: fakecluster.ClusterID, UptimeSeconds: 3600}, nil
 		}
 		return nil, nil
 	})

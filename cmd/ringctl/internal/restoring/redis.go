@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
@@ -94,38 +93,4 @@ func (rr *recordReader) endGroup() {
 	}
 	rr.whole = nil
 	rr.names = nil
-}
-
-// partsCapability is the capability that members need to restore large Redis keys and streams.
-const partsCapability = "wire-8"
-
-// olderMember returns a member that lacks partsCapability, or nil.
-func (r *restorer) olderMember() *ringdv1.Member {
-	for _, m := range r.status.Members {
-		if m.State != "gone" && !slices.Contains(m.Capabilities, partsCapability) {
-			return m
-		}
-	}
-	return nil
-}
-
-// checkMembers returns an error if records contain parts of large Redis keys and a member is too
-// old to restore them. That member's own error would not name the cause.
-func (r *restorer) checkMembers(records []*ringdv1.Record) error {
-	if m := r.olderMember(); m != nil && slices.ContainsFunc(records, redisrecord.IsPart) {
-		return exit.New(exit.Precondition, "first upgrade all members",
-			"the backup has large Redis keys or streams, and member %s runs a release without them", m.Name)
-	}
-	return nil
-}
-
-// checkCanNarrow returns an error if the restore overwrites only selected Redis keys, but a member
-// runs an older release that may also overwrite other keys with the same hash tag.
-func (r *restorer) checkCanNarrow() error {
-	overwritesSome := r.Overwrite && r.BucketType == redisrecord.Type && (r.Key != "" || r.Prefix != "")
-	if m := r.olderMember(); m != nil && overwritesSome {
-		return exit.New(exit.Precondition, "first upgrade all members",
-			"member %s runs a release that may also overwrite the other Redis keys of a tag (a {hash tag}), not just those selected", m.Name)
-	}
-	return nil
 }

@@ -2,7 +2,6 @@ package restoring
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"google.golang.org/grpc/codes"
@@ -27,11 +26,11 @@ func TestRunsOfARedisKeyAreRestoredTogether(t *testing.T) {
 	c := newTarget(t)
 	c.Journal, c.Resume, c.Cluster.Workers = filepath.Join(t.TempDir(), "journal"), true, 4
 	// restore expects the records from next on in order, and fails after so many requests.
-	restore := func(capability string, next, requests int) (Report, error) {
+	restore := func(next, requests int) (Report, error) {
 		return c.restore(b, func(request any) (any, error) {
 			switch r := request.(type) {
 			case *ringdv1.StatusRequest:
-				return &ringdv1.StatusResponse{ClusterId: fakecluster.ClusterID, UptimeSeconds: 3600, Members: []*ringdv1.Member{{Name: "m1", Capabilities: []string{capability}}}}, nil
+				return &ringdv1.StatusResponse{ClusterId: fakecluster.ClusterID, UptimeSeconds: 3600}, nil
 			case *ringdv1.RestoreRequest:
 				if requests--; requests < 0 {
 					return nil, fakecluster.Failure(codes.Unavailable, "injected")
@@ -44,21 +43,13 @@ func TestRunsOfARedisKeyAreRestoredTogether(t *testing.T) {
 			return nil, nil
 		})
 	}
-	if _, err := restore("wire-7", 0, 4); err == nil || !strings.Contains(err.Error(), "member m1 runs a release without") || len(c.sent()) > 0 {
-		t.Errorf("with an older member: %v, after the requests %q", err, c.sent())
-	}
-	c.Selection = Selection{BucketType: redisrecord.Type, Buckets: []string{"0"}, Key: "small", Overwrite: true}
-	if _, err := restore("wire-7", 0, 4); err == nil || !strings.Contains(err.Error(), "the other Redis keys of a tag") {
-		t.Errorf("one key with an older member: %v", err)
-	}
-	c.Selection = Selection{}
-	if report, err := restore(partsCapability, 0, 2); err == nil || report.Written != 2*batchRecords {
+	if report, err := restore(0, 2); err == nil || report.Written != 2*batchRecords {
 		t.Fatalf("the interrupted restore: %+v, %v", report, err)
 	}
 	journal := c.Journal
 	c = newTarget(t) // the first cluster may still get a request that was cancelled
 	c.Journal, c.Resume, c.Cluster.Workers = journal, true, 4
-	if report, err := restore(partsCapability, 1, 4); err != nil || report.Resumed != 1 {
+	if report, err := restore(1, 4); err != nil || report.Resumed != 1 {
 		t.Errorf("the resumed restore: %+v, %v", report, err)
 	}
 }

@@ -165,9 +165,6 @@ func (r *restorer) prepare(ctx context.Context, chain backupfile.Chain) (err err
 	if err != nil {
 		return err
 	}
-	if err := r.checkCanNarrow(); err != nil {
-		return err
-	}
 	r.journal = openJournal(r.Config, r.backup.ID, r.status.ClusterId)
 	if err := r.checkBuckets(chain); err != nil {
 		return err

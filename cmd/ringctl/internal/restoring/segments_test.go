@@ -34,8 +34,7 @@ func withSeed(seed uint64, next func(any) (any, error)) func(any) (any, error) {
 		case *ringdv1.RingRequest:
 			return &ringdv1.RingResponse{Partitions: 8, Seed: seed}, nil
 		case *ringdv1.StatusRequest:
-			member := &ringdv1.Member{WireVersion: tablesSince, Capabilities: []string{"strict-keys", "wire-7"}}
-			return &ringdv1.StatusResponse{ClusterId: fakecluster.ClusterID, UptimeSeconds: 3600, Replicas: 3, Members: []*ringdv1.Member{member}}, nil
+			return &ringdv1.StatusResponse{ClusterId: fakecluster.ClusterID, UptimeSeconds: 3600, Replicas: 3}, nil
 		}
 		if next == nil {
 			return nil, nil
@@ -230,7 +229,6 @@ func TestOnlySomeRestoresSendTables(t *testing.T) {
 			c.Cluster.Workers = tableWorkers - 1
 			return withSeed(5, nil)
 		}, false},
-		"members of an earlier release": {func(*target, *ringdv1.BucketType) func(any) (any, error) { return nil }, false},
 	} {
 		of, c := &ringdv1.BucketType{Name: "t", N: 3}, newTarget(t)
 		c.SortBytes = DefaultSortBytes

@@ -100,9 +100,6 @@ func (s *segmentSender) sendBatches(ctx context.Context, batches *batcher, t *se
 			if err != nil {
 				return err
 			}
-			if err := s.checkMembers(b.Records); err != nil {
-				return err
-			}
 			before := unfinished
 			sent = append(sent, b)
 			unfinished = nil

@@ -2,7 +2,6 @@ package restoring
 
 import (
 	"context"
-	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -18,8 +17,6 @@ const (
 	tableBytes = 7 << 19
 	// tableWorkers is the callWeight of a full table.
 	tableWorkers = tableBytes / batchBytes
-	// tablesSince is the wire version from which members accept tables.
-	tablesSince = 11
 )
 
 // callWeight returns how many workers a request occupies.
@@ -29,8 +26,7 @@ func callWeight(records, bytes int) int {
 
 // chooseTables determines the bucket types whose records are sent in tables. Call it after chooseOrder.
 func (r *restorer) chooseTables(ctx context.Context) error {
-	isOlder := func(m *ringdv1.Member) bool { return m.State != "gone" && m.WireVersion < tablesSince }
-	if slices.ContainsFunc(r.status.Members, isOlder) || r.Cluster.Workers < tableWorkers {
+	if r.Cluster.Workers < tableWorkers {
 		return nil
 	}
 	list, err := r.Cluster.Client.Admin().ListBucketTypes(ctx, &ringdv1.ListBucketTypesRequest{})

@@ -54,7 +54,7 @@ func hasRedisKey(ctx context.Context, c *client.Client, key *ringdv1.Key) (bool,
 		return false, err
 	}
 	if len(page.Records) == 0 || !proto.Equal(page.Records[0].Key, key) {
-		return false, client.ErrInvalid // members before release 0.5 scan a partition instead
+		return false, client.ErrInvalid // the answer is not about this key
 	}
 	return !page.Records[0].Deleted, nil
 }

@@ -47,7 +47,7 @@ place.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error {
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 				awaitHints(ctx, ctl, c)
 				asked, err := ringdv1.NewBackupsClient(c.Conn()).AskForBackup(ctx,
 					&ringdv1.AskForBackupRequest{Accept: accept})

@@ -200,9 +200,6 @@ func (o *redisImportSummary) exitError(ctx context.Context, stopped error, allow
 	switch {
 	case stopped != nil && ctx.Err() != nil:
 		return exit.New(exit.Failed, again, "interrupted")
-	case exit.IsUnimplemented(stopped):
-		return exit.New(exit.Failed, "upgrade all members",
-			"importing from Redis: a member runs a release that does not support it")
 	case stopped != nil:
 		return exit.New(exit.OfStop(stopped), again, "the import stopped: %v", stopped)
 	case o.Failed > 0:

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
@@ -88,40 +87,5 @@ func checkStop(ctx context.Context, ctl *cli.Session, name string) (*ringdv1.Che
 		return nil, err
 	}
 	defer c.Close()
-	request := &ringdv1.CheckStopRequest{Member: name}
-	r, err := ringdv1.NewStopsClient(c.Conn()).CheckStop(ctx, request)
-	if exit.IsUnimplemented(err) {
-		return checkStopAtUpgraded(ctx, c, request)
-	}
-	return r, err
-}
-
-// checkStopAtUpgraded asks one member after the other, until one knows the check. During a rolling
-// upgrade, a member of the new release answers for all.
-func checkStopAtUpgraded(
-	ctx context.Context, c *client.Client, request *ringdv1.CheckStopRequest,
-) (*ringdv1.CheckStopResponse, error) {
-	all, err := c.Admin().Members(ctx, &ringdv1.MembersRequest{})
-	if err != nil {
-		return nil, err
-	}
-	var unanswered error
-	for _, m := range all.GetMembers() {
-		r, err := ringdv1.NewStopsClient(c.ConnOf(m.GetId())).CheckStop(ctx, request)
-		switch {
-		case err == nil:
-			return r, nil
-		case exit.IsUnimplemented(err):
-		case !isUnanswered(err):
-			return nil, err
-		case !cli.IsGateway(m):
-			unanswered = exit.New(exit.Unavailable, statusHint, "member %s does not answer, and the others can't check a stop: %s",
-				printing.Name(m.GetName()), cli.Reason(err))
-		}
-	}
-	if unanswered != nil {
-		return nil, unanswered
-	}
-	return nil, exit.New(exit.Failed, `stop the first member once "ringctl status" says that all is well`,
-		"no member can check a stop: all run release 0.7 or earlier")
+	return ringdv1.NewStopsClient(c.Conn()).CheckStop(ctx, &ringdv1.CheckStopRequest{Member: name})
 }

@@ -2,15 +2,12 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
-	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 )
 
@@ -39,10 +36,6 @@ func confirmNewDisk(ctx context.Context, ctl *cli.Session, admin ringdv1.AdminCl
 	r, err := admin.StageChange(ctx, &ringdv1.StageChangeRequest{
 		Changes: []*ringdv1.MemberChange{{Member: name, Action: ringdv1.MemberChange_REPLACE_DISK}},
 	})
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Field == "action" {
-		return exit.New(exit.Precondition, "give --addr of a member that is upgraded",
-			"the member that was asked runs a release without replace-disk")
-	}
 	if err != nil {
 		return err
 	}

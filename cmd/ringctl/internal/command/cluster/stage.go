@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -159,10 +158,6 @@ func stageChanges(ctl *cli.Session, cmd *cobra.Command, changes ...*ringdv1.Memb
 func stage(ctl *cli.Session, cmd *cobra.Command, request *ringdv1.StageChangeRequest) error {
 	return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
 		r, err := admin.StageChange(ctx, request)
-		if e, ok := errors.AsType[*client.Error](err); ok && e.Field == "changes" && request.Replicas != 0 {
-			return exit.New(exit.Precondition, "upgrade all members first",
-				"the member runs a release with a fixed number of replicas")
-		}
 		if err != nil {
 			return err
 		}

@@ -8,7 +8,6 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
-	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/internal/format/linkstatus"
 )
@@ -17,10 +16,7 @@ import (
 // which says that the alarms are unknown.
 func askHealth(ctx context.Context, c *client.Client) (*ringdv1.HealthResponse, error) {
 	h, err := c.Monitor().Health(ctx, &ringdv1.HealthRequest{})
-	switch {
-	case exit.IsUnimplemented(err):
-		return &ringdv1.HealthResponse{Summary: "alarms are unknown: " + cli.EarlierRelease}, err
-	case err != nil:
+	if err != nil {
 		return &ringdv1.HealthResponse{Summary: "alarms are unknown: " + cli.Reason(err)}, err
 	}
 	return h, nil

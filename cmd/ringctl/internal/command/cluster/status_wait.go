@@ -10,7 +10,6 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/format/knownerror"
 )
 
 // readyPause is the time between two checks of "status --wait".
@@ -79,8 +78,7 @@ func collectStatus(ctx context.Context, ctl *cli.Session) (v statusResponses, er
 const statusHint = `"ringctl status" says more`
 
 // checkReady returns an error while the cluster is still starting, or a member lacks data. It ignores
-// alarms and warnings, other gateways, members that only ringctl can't reach (as behind a proxy),
-// and members whose release is too old to report health.
+// alarms and warnings, other gateways, and members that only ringctl can't reach (as behind a proxy).
 func (r statusResponses) checkReady() error {
 	if err := checkStarted(r.status); err != nil {
 		return err
@@ -95,12 +93,11 @@ func (r statusResponses) checkReady() error {
 			return err
 		}
 	}
-	if r.healthErr != nil && !exit.IsUnimplemented(r.healthErr) {
+	if r.healthErr != nil {
 		return r.healthErr
 	}
 	for _, u := range r.health.GetUnanswered() {
-		isTooOld := u.GetEarlierRelease() || knownerror.NoHealthReport.Matches("", u.GetReason())
-		if !isTooOld && !isGateway[u.GetMember()] {
+		if !isGateway[u.GetMember()] {
 			return exit.New(exit.Unavailable, statusHint, "member %s has not reported: %s",
 				printing.Name(u.GetMember()), printing.OneLine(u.GetReason()))
 		}

@@ -3,8 +3,10 @@ package feeds
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -48,7 +50,7 @@ starts it from scratch.`,
 
 // withGroups is like WithClient, for the Groups service.
 func withGroups(ctl *cli.Session, cmd *cobra.Command, do func(context.Context, ringdv1.GroupsClient) error) error {
-	return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error {
+	return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 		return do(ctx, ringdv1.NewGroupsClient(c.Conn()))
 	})
 }
@@ -123,7 +125,7 @@ leave BUCKET out if it reads the whole bucket type.`,
 				}
 				request.Bucket = []byte(bucket)
 			}
-			return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error {
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 				return assignGroup(ctx, ctl, c, request)
 			})
 		},
@@ -140,6 +142,9 @@ leave BUCKET out if it reads the whole bucket type.`,
 func assignGroup(ctx context.Context, ctl *cli.Session, c *client.Client, r *ringdv1.AssignGroupRequest) error {
 	done, err := ringdv1.NewGroupOwnersClient(c.Conn()).AssignGroup(ctx, r)
 	switch {
+	case errors.Is(err, client.ErrInvalid) && strings.Contains(err.Error(), "unknown service"): // gRPC has only this text for it
+		return exit.New(exit.Failed, "upgrade it, or name an upgraded member with --addr",
+			"the member asked runs release 0.8, which can't assign a group")
 	case err != nil:
 		return err
 	case !done.Found:

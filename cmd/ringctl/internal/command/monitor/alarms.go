@@ -46,7 +46,7 @@ until Ctrl-C. An alarm is "unknown" while a member that raised it does not answe
 			if err := checkEvery(every); err != nil {
 				return err
 			}
-			return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error {
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 				switch {
 				case len(args) > 0:
 					return showRunbook(ctx, ctl, c, args[0])

@@ -62,7 +62,7 @@ The exit code is 1 if --requests or --data asks what the measurements can't answ
 				}
 				load.DataBytes = float64(n)
 			}
-			return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error {
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 				return showCapacity(ctx, ctl, c, load)
 			})
 		},

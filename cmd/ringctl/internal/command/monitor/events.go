@@ -61,7 +61,7 @@ one. It says on stderr if events were missed, and which members don't answer.`,
 				return exit.Usagef("--limit %d: give a number of events, or 0 for all", f.limit)
 			}
 			f.level = ringdv1.Level(ringdv1.Level_value["LEVEL_"+strings.ToUpper(level)])
-			return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error {
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 				if follow {
 					return followEvents(ctx, ctl, c, f)
 				}

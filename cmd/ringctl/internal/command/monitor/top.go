@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -64,11 +62,11 @@ In JSON, buckets and keys are in base64.`,
 				By:    ringdv1.TopRequest_Order(ringdv1.TopRequest_Order_value[strings.ToUpper(by)]),
 				Limit: uint32(limit),
 			}
-			return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error {
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 				if watch {
 					return watchTop(ctx, ctl, c, request, every)
 				}
-				r, err := askTop(ctx, c, request)
+				r, err := c.Monitor().Top(ctx, request)
 				if err != nil {
 					return err
 				}
@@ -89,21 +87,12 @@ In JSON, buckets and keys are in base64.`,
 	return cmd
 }
 
-// askTop calls Monitor.Top. A release before 0.6 can't order by work, and is asked to order by requests.
-func askTop(ctx context.Context, c *client.Client, request *ringdv1.TopRequest) (*ringdv1.TopResponse, error) {
-	r, err := c.Monitor().Top(ctx, request)
-	if request.By == ringdv1.TopRequest_WORK && status.Code(err) == codes.InvalidArgument {
-		return c.Monitor().Top(ctx, &ringdv1.TopRequest{By: ringdv1.TopRequest_REQUESTS, Limit: request.Limit})
-	}
-	return r, err
-}
-
 func watchTop(
 	ctx context.Context, ctl *cli.Session, c *client.Client, request *ringdv1.TopRequest, every time.Duration,
 ) error {
 	w := cli.Poller{Notes: ctl.Err}
 	return w.Run(ctx, every, func() error {
-		r, err := askTop(ctx, c, request)
+		r, err := c.Monitor().Top(ctx, request)
 		if err != nil {
 			return err
 		}

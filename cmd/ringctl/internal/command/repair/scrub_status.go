@@ -67,7 +67,7 @@ func checkAllAnswered[T any](ctl *cli.Session, all []cli.MemberResponse[T]) erro
 	if err != nil || failed == 0 {
 		return err
 	}
-	return exit.New(exit.Unavailable, `"ringctl status" shows who is up, and who runs an earlier release`,
+	return exit.New(exit.Unavailable, `"ringctl status" shows who is up`,
 		"%d of %d members could not be asked", failed, len(all))
 }
 

@@ -13,7 +13,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/cmd/ringctl/internal/buckettypes"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
@@ -198,7 +197,8 @@ keys for twice that time.`,
 				t.DisableWins = &disable
 			}
 			return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-				created, err := buckettypes.Create(ctx, admin, &ringdv1.CreateBucketTypeRequest{BucketType: t})
+				r, err := admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t})
+				created := r.GetBucketType()
 				if n := created.GetN(); created.GetStrict() && n < 3 {
 					fmt.Fprintf(ctl.Err,
 						"note: with n = %d, a strict type serves no read or write of a key while one of its owners is away; n = 3 tolerates that\n", n)
@@ -301,7 +301,8 @@ positions of all its readers, even if it is switched on again.`,
 				if err := flags.feed.keepRetention(ctx, admin, t); err != nil {
 					return err
 				}
-				updated, err := buckettypes.Update(ctx, admin, t, remove...)
+				r, err := admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: t, RemoveIndexes: remove})
+				updated := r.GetBucketType()
 				if t.W != nil || t.Dw != nil {
 					noteRaisedW(ctl, updated)
 				}

@@ -37,7 +37,7 @@ docs/sites.md says what holds across sites, and what does not.`,
 
 // withSites is like WithClient, for the Sites service.
 func withSites(ctl *cli.Session, cmd *cobra.Command, do func(context.Context, ringdv1.SitesClient) error) error {
-	return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error {
+	return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 		return do(ctx, ringdv1.NewSitesClient(c.Conn()))
 	})
 }
@@ -59,7 +59,7 @@ func changeWithClient(ctl *cli.Session, cmd *cobra.Command, do func(context.Cont
 	if !cmd.Flags().Changed("timeout") {
 		ctl.Timeout = changeWithin
 	}
-	return ctl.WithMonitor(cmd, do)
+	return ctl.WithClient(cmd, do)
 }
 
 // confirm asks whether to continue.

@@ -25,7 +25,7 @@ To keep the mirror's keys instead, use "ringctl site promote".`,
   ringctl site follow names`,
 		Args: cobra.ExactArgs(1), ValidArgsFunction: ctl.CompleteBucketTypes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error {
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
 				return follow(ctx, ctl, ringdv1.NewSiteHistoriesClient(c.Conn()), args[0], yes, dryRun)
 			})
 		},

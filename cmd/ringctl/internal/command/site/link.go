@@ -3,7 +3,6 @@ package site
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -81,10 +80,6 @@ delete keys at its former sender.`,
 				if err != nil {
 					return err
 				}
-				if request.ReadOnly && !slices.ContainsFunc(linked.Link.GetTypes(), refusesWrites) {
-					return exit.New(exit.Failed, `upgrade all members, and run "ringctl site read-only"`,
-						"the link was created, but --read-only had no effect: %s", cli.EarlierRelease)
-				}
 				return printLinked(ctl, linked)
 			})
 		},
@@ -150,15 +145,13 @@ func (f *linkFlags) request(cmd *cobra.Command, site string, addresses []string)
 	return request, nil
 }
 
-func refusesWrites(t *ringdv1.LinkedType) bool { return t.ReadOnly || (t.Strict && !t.Home) }
-
 func printLinked(ctl *cli.Session, linked *ringdv1.LinkSiteResponse) error {
 	if ctl.JSON() {
 		return printing.Proto(ctl.Out, linked)
 	}
 	printCreated := func(name, where string, n uint32, other string, otherN uint32) {
 		replicas := fmt.Sprintf(", with n=%d (%s: n=%d)", n, other, otherN)
-		if n == 0 { // older releases don't report n
+		if n == 0 { // a site of an older release does not report n
 			replicas = ""
 		}
 		fmt.Fprintf(ctl.Out, "created bucket type %s %s%s\n", printing.Name(name), where, replicas)

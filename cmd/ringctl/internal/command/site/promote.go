@@ -87,15 +87,10 @@ func (p *promotionRun) run(ctx context.Context, sites ringdv1.SitesClient, bucke
 }
 
 // checkLossless implements --no-loss: it returns an error unless the dry run shows that promoting
-// this site loses no writes. The check can't be left to the member, because older releases ignore
-// PromoteSiteRequest.Accepts.
+// this site loses no writes.
 func (p *promotionRun) checkLossless(preview *ringdv1.PromoteSiteResponse) error {
 	if preview.Kind == ringdv1.PromotionKind_PROMOTION_KIND_LOSSLESS {
 		return nil
-	}
-	if preview.Kind == ringdv1.PromotionKind_PROMOTION_KIND_UNSPECIFIED {
-		return exit.New(exit.Failed, "upgrade this site",
-			"nothing was changed: the member runs an older release that can't check whether the promotion loses writes")
 	}
 	printConsequences(p.ctl.Err, preview.Consequences)
 	return exit.New(exit.Failed, "leave out --no-loss to accept that",
