@@ -24,6 +24,10 @@ var promised = []string{"", "/client", "/client/coord", "/service", "/daemon", "
 // package, so none notices if it moves.
 var internalFolders = regexp.MustCompile(regexp.QuoteMeta(module) + `/internal/(\w+/)*`)
 
+// newRPC matches the message of apidiff about a method that a service of the protocol has gained. As
+// usual with gRPC, a program that implements such an interface has to embed an implementation.
+var newRPC = regexp.MustCompile(`^ringdv1\.\w+(Client|Server)\.\w+: added$`)
+
 func main() {
 	log.SetFlags(0)
 	if len(os.Args) != 3 {
@@ -34,7 +38,7 @@ func main() {
 	for _, path := range promised {
 		old, now := release[module+path], tree[module+path]
 		for _, c := range apidiff.Changes(old, now).Changes {
-			if !c.Compatible && !isOnlyMove(c.Message) {
+			if !c.Compatible && !isOnlyMove(c.Message) && !newRPC.MatchString(old.Name()+"."+c.Message) {
 				breaks = append(breaks, old.Name()+"."+c.Message)
 			}
 		}
