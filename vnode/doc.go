@@ -12,11 +12,25 @@
 // internal/testing/sim in a single thread.
 //
 // A vnode is what one member runs for one partition. The type partition implements it. A request
-// begins in serve.go, and slot_admit.go decides whether the vnode may handle it. Writes get their
-// dots in coordinate.go, and store.go merges objects that arrive from other vnodes. A fallback's
-// work is in hint.go, anti-entropy is in anti_entropy.go, and changes of ownership are in move.go.
+// for a vnode takes these steps:
+//
+//  1. serve.go checks its deadline and its ring, and slot_admit.go decides whether the vnode may
+//     handle it.
+//  2. Its handler reads. If a record is not in memory, the request is parked, and begins again once
+//     the record has been fetched (waiter.go).
+//  3. The handler writes to the open batch, which all requests of the step share.
+//  4. The handler answers, either at once or when the writes that the answer reports are durable
+//     (answer.go).
+//
+// Writes get their dots in coordinate.go, and store.go merges objects that arrive from other vnodes.
+// The comment of package [github.com/ringd/ringd/quorum] follows a write through both, and lists
+// its invariants. A fallback's work is in hint.go, anti-entropy is in anti_entropy.go, and changes
+// of ownership are in move.go.
 //
 // The type partition keeps its state in components, most of which are packages under
 // vnode/internal. The file derived.go updates them when a record changes, and resets them when
 // records are lost.
+//
+// storage/keys.go lists the keys under which a vnode stores its records. The layout of each record
+// stands beside its encoder. DESIGN.md says why vnodes are built this way.
 package vnode
