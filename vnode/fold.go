@@ -97,9 +97,12 @@ func (p *partition) reapRemovedSum(class int, s records.StoredObject) (isRemoved
 	return p.removeIfSeen(class, s)
 }
 
-// hasIncrementBefore reports whether a counter has an increment from before the tombstone of its sum.
-// Later ones must not keep that tombstone: another owner may have removed it before they arrived, and
-// would seem to have lost it.
+// hasIncrementBefore reports whether a counter still has an increment from before its removal.
+// The argument removedSum is the tombstone of the counter's sum, which such an increment needs.
+// Increments sort by request time, so it is enough to check the first.
+//
+// A later increment is no reason to keep the tombstone. Another owner may have removed the tombstone
+// before that increment arrived. If this vnode kept it, that owner would seem to have lost a record.
 func (p *partition) hasIncrementBefore(removedSum records.StoredObject) (has bool, _ error) {
 	tombstones := removedSum.Object.Siblings
 	p.batch.Expect(1, p.batch.BytesMax)
