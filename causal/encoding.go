@@ -45,8 +45,14 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// AppendVector appends the encoding of v: the number of entries, then the actor and the counter of
-// each. Actors have 8 bytes; the other numbers are varints.
+// AppendVector appends the encoding of v. The entries are sorted by actor, which is big-endian.
+//
+//	        +----------------+---------+
+//	vector  | count (varint) | entries |
+//	        +----------------+---------+
+//	        +------------+------------------+
+//	entry   | actor (8B) | counter (varint) |
+//	        +------------+------------------+
 func AppendVector(dst []byte, v Vector) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(v)))
 	for _, e := range v {
@@ -71,14 +77,15 @@ func DecodeVector(src []byte) (Vector, error) {
 
 // AppendObject appends the encoding of o, which must pass Check. An object has exactly one encoding.
 //
-//	version (1), context, siblings,
-//	  for each: flags (1), actor (8), counter, value size, timestamp (8),
-//	  expiry, request id (16), content type, metadata, value unless apart,
-//	  the state if it has one (see appendState)
-//	from version 2 on: the number of spent requests, their ids (16 each)
-//	CRC-32C (4) of everything before
+//	+--------------+---------+----------------+----------+----------------+----------------------+----------+
+//	| version (1B) | context | count (varint) | siblings | count (varint) | spent ids (16B each) | CRC (4B) |
+//	+--------------+---------+----------------+----------+----------------+----------------------+----------+
 //
-// Texts are preceded by their length. Numbers are varints unless their size is given here.
+// [AppendVector] encodes the context, and appendSibling each sibling. Version 1 has neither the
+// spent request ids nor their count. The CRC is a CRC-32C of everything before it. Numbers of a
+// fixed size are big-endian.
+//
+// A head (see [Object.Header]) has the same encoding, with all its values marked as apart.
 func AppendObject(dst []byte, o Object) []byte {
 	from := len(dst)
 	version := o.version()
@@ -130,6 +137,22 @@ func (s *Sibling) sizeBound() int {
 	return n
 }
 
+// appendSibling appends the encoding of s:
+//
+//	flags         1B      1: tombstone, 2: apart, 4: exactly-once, 8: has a state
+//	actor         8B      of the dot
+//	counter       varint  of the dot
+//	value size    varint
+//	timestamp     8B
+//	expiry        varint  Unix milliseconds, or 0
+//	request id    16B
+//	content type  text
+//	count         varint  of the metadata entries
+//	metadata              for each entry its key and its value, as texts
+//	value                 left out if it is apart
+//	state                 only if the flag is set: see appendState
+//
+// A text is its length as a varint, followed by its bytes.
 func appendSibling(dst []byte, s *Sibling) []byte {
 	var flags byte
 	if s.Tombstone {

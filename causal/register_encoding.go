@@ -9,14 +9,20 @@ const (
 	flagStaged // only with flagLedger
 )
 
-// appendState appends the encoding of s:
+// appendState appends the encoding of s, the state of a strict key:
 //
-//	flags (1), version, leader (8), forgotten,
-//	the number of recent writes, for each: request (8), distance
-//	the number of exactly-once writes, for each: request id (16), distance
-//	if it has them: the ledger as a text, the staged sibling
+//	flags      1B      1: voted, 2: has a ledger, 4: has a staged sibling
+//	version    varint
+//	leader     8B
+//	forgotten  varint
+//	count      varint  of the recent writes
+//	recent             for each: request (8B), distance (varint)
+//	count      varint  of the exactly-once writes
+//	once               for each: request id (16B), distance (varint)
+//	ledger             only if the flag is set: its length (varint), and its bytes
+//	staged             only if the flag is set: see appendSibling
 //
-// Each write's version is encoded as its distance from s.Version. Numbers are varints unless their size is given here.
+// A distance is s.Version minus the write's version. Package internal/txn encodes the ledger.
 func appendState(dst []byte, s *State) []byte {
 	var flags byte
 	if s.Voted {

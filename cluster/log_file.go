@@ -175,6 +175,14 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // entryChecksum returns the value of an entry's field Extensions. Releases up to 0.5 leave that
 // field empty in their own entries, and store and replicate it unchanged in those of others.
+//
+// The value is a CRC-32C of these bytes. It is big-endian, like the numbers:
+//
+//	+------------+-----------+-----------+------+
+//	| Index (8B) | Term (8B) | Type (1B) | Data |
+//	+------------+-----------+-----------+------+
+//
+// The Data of a command is JSON (see state.Command.Encode). Package raftboltdb encodes the entry as a whole.
 func entryChecksum(e *raft.Log) []byte {
 	header := binary.BigEndian.AppendUint64(nil, e.Index)
 	header = binary.BigEndian.AppendUint64(header, e.Term)

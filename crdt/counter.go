@@ -119,8 +119,16 @@ const (
 	tallyBytesMin = 8 + 5
 )
 
-// Append appends the encoding of s: the version, then for each tally the actor (8 bytes), and From,
-// At, Sum, RemovedAt and Removed as varints. Equal sums have equal encodings.
+// Append appends the encoding of s. Equal sums have equal encodings.
+//
+//	       +--------------+---------+
+//	sum    | version (1B) | tallies |
+//	       +--------------+---------+
+//	       +------------+------+----+-----+-----------+---------+
+//	tally  | Actor (8B) | From | At | Sum | RemovedAt | Removed |
+//	       +------------+------+----+-----+-----------+---------+
+//
+// Actor is big-endian, and the other fields are varints. Sum and Removed are signed (zigzag).
 func (s Sum) Append(dst []byte) []byte {
 	dst = append(dst, sumVersion)
 	for _, t := range s {
@@ -185,7 +193,7 @@ func DecodeSum(src []byte) (Sum, error) {
 	return s, nil
 }
 
-// AppendDelta appends the encoding of an increment.
+// AppendDelta appends the encoding of an increment: one signed (zigzag) varint.
 func AppendDelta(dst []byte, delta int64) []byte { return binary.AppendVarint(dst, delta) }
 
 // DecodeDelta decodes what AppendDelta wrote. The error is causal.ErrMalformed.

@@ -93,6 +93,16 @@ func (p Part) Append(dst []byte) []byte {
 }
 
 // Name returns the name of p in the given object, as it is stored in a key.
+//
+//	        +------------------+--------+----------------------+
+//	name    | object (sortkey) | fields | member, if p has one |
+//	        +------------------+--------+----------------------+
+//	        +-----+-----------+----------------+
+//	field   | 'm' | Kind (1B) | Name (sortkey) |
+//	        +-----+-----------+----------------+
+//	        +--------------------------------------+------+
+//	member  | 'e' for an element, 'i' for a record | Name |
+//	        +--------------------------------------+------+
 func (p Part) Name(object string) string { return string(p.Append(AppendObject(nil, object))) }
 
 // CutObject splits the name of a part into the name of its object and the name within the object.

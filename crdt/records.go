@@ -81,6 +81,16 @@ func RecordAmount(siblings []causal.Sibling) (int64, error) {
 // RemovalMeta returns the metadata for a tombstone that deletes the named part of a counter: either
 // one exactly-once increment or the [Folded] sum. The metadata lists the removed increments,
 // because another owner may be adding them to that sum concurrently.
+//
+// For that sum, the list has the shares of its actors (see actorShares.meta). For an increment, it
+// has these numbers (see amountsKey):
+//
+//	         +-------+----------+
+//	list     | delta | attempts |
+//	         +-------+----------+
+//	         +-------+---------+
+//	attempt  | actor | counter |
+//	         +-------+---------+
 func RemovalMeta(part string, siblings []causal.Sibling) ([]causal.Meta, error) {
 	if part == foldedName {
 		all, err := sharesOf(siblings)
@@ -140,7 +150,11 @@ type FoldedUp struct {
 
 const foldedVersion = 1
 
-// Append appends the encoding of f: the version, UpTo in Unix milliseconds (8 bytes), and Sum as a varint.
+// Append appends the encoding of f:
+//
+//	+--------------+--------------------------------------------+---------------------+
+//	| version (1B) | UpTo in Unix milliseconds (8B, big-endian) | Sum (signed varint) |
+//	+--------------+--------------------------------------------+---------------------+
 func (f FoldedUp) Append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(append(dst, foldedVersion), uint64(f.UpTo.UnixMilli()))
 	return binary.AppendVarint(dst, f.Sum)

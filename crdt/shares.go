@@ -140,6 +140,14 @@ func (all actorShares) join(other actorShares) actorShares {
 // shareNumbers is the number of varints in an encoded actorShare.
 const shareNumbers = 10
 
+// meta encodes the shares one after the other, as a list of numbers (see amountsKey):
+//
+//	                +-------+------+-------+---------+
+//	share           | actor | from | added | removed |
+//	                +-------+------+-------+---------+
+//	                +------+----+-------+-----+
+//	added, removed  | upTo | at | count | sum |
+//	                +------+----+-------+-----+
 func (all actorShares) meta() []causal.Meta {
 	numbers := make([]int64, 0, shareNumbers*len(all))
 	for _, s := range all {
@@ -192,8 +200,8 @@ func decodeShares(s causal.Sibling) (all actorShares, _ error) {
 }
 
 // amountsKey is the metadata key under which a counter's [Folded] sum, or the tombstone of an
-// increment, stores its amounts. The value is a list of varints, in base64 because metadata is
-// text.
+// increment, stores its amounts. The value is a list of signed varints. It is in base64 without
+// padding, because metadata is text.
 const amountsKey = "a"
 
 func amountsMeta(numbers []int64) []causal.Meta {

@@ -79,8 +79,8 @@ func join(all *hyperloglog.Sketch, value []byte) error {
 	return nil
 }
 
-// encodeSketch encodes s. It calls Estimate only for its side effect of sorting the elements, so
-// that equal sketches have equal encodings.
+// encodeSketch encodes s in the binary format of package hyperloglog. It calls Estimate only for its
+// side effect of sorting the elements, so that equal sketches have equal encodings.
 func encodeSketch(s *hyperloglog.Sketch) ([]byte, error) {
 	s.Estimate()
 	return s.MarshalBinary()

@@ -35,8 +35,13 @@ func DecodeCellVectors(src []byte) (CellVectors, error) {
 }
 
 // AppendImports appends the encoding of the given imports to dst. Vnodes persist it, so later
-// releases must be able to decode it. Each entry is one byte for Class, followed by the
-// length-prefixed fields Type, Writes and Compared.
+// releases must be able to decode it. Each entry is:
+//
+//	+------------+------+--------+----------+
+//	| Class (1B) | Type | Writes | Compared |
+//	+------------+------+--------+----------+
+//
+// The last three fields each follow their length as a varint. [AppendCellVectors] encodes the last two.
 func AppendImports(dst []byte, all Imports) []byte {
 	for _, in := range all {
 		dst = appendSized(append(dst, byte(in.Class)), []byte(in.Type))

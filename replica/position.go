@@ -56,6 +56,10 @@ func (p Position) HasExpired(now time.Time, retention time.Duration) bool {
 const positionVersion = 1
 
 // AppendPosition appends the encoding of p. Readers store it, so later releases have to decode it.
+//
+//	version (1B) | Owner (16B)
+//	varints: At | Until | Last.Actor | Last.Counter | Pass.Began | Pass.Life | Pass.Scans (0 or 1)
+//	each after its length as a varint: Told | Pass.Goal | Pass.Bucket | Pass.Key
 func AppendPosition(dst []byte, p Position) []byte {
 	scans := uint64(0)
 	if p.Pass.Scans {

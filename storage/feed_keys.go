@@ -27,6 +27,9 @@ const ChangeDotBytes = 16
 
 // ChangeKey returns the key of the change log entry with the dot (actor, counter). The argument log
 // is the key of the log's header.
+//
+//	header  'p' | partition (4B) | "changes." | bucket type (sortkey)
+//	entry   the header's key | actor (8B) | counter (8B)
 func ChangeKey(log []byte, actor, counter uint64) []byte {
 	return AppendChangeKey(make([]byte, 0, len(log)+ChangeDotBytes), log, actor, counter)
 }

@@ -101,6 +101,10 @@ func typeOf(m replica.Message) string {
 // clearedRecord is the prefix of one record per deleted bucket type. Deletions of types are
 // numbered, and the record holds the number of the last one that the vnode has completed for this
 // type.
+//
+//	+--------------+-------------+----------+
+//	| version (1B) | number (8B) | CRC (4B) |
+//	+--------------+-------------+----------+
 const clearedRecord = "cleared."
 
 // clearType removes a page of a deleted bucket type's objects or, once these are gone, of its

@@ -62,6 +62,11 @@ func (p *partition) recordDeletedWrites(name string, page []records.ScannedObjec
 	return nil
 }
 
+// encode returns the stored form of d:
+//
+//	+--------------+-------------+--------------------------------+----------+
+//	| version (1B) | latest (8B) | contexts (causal.AppendVector) | CRC (4B) |
+//	+--------------+-------------+--------------------------------+----------+
 func (d deletedTypeWrites) encode() []byte {
 	return records.Seal(causal.AppendVector(records.EncodeNumber(uint64(d.latest)), d.contexts))
 }

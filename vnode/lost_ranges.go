@@ -175,8 +175,17 @@ const (
 	hasSuspectsFlag
 )
 
-// encode returns the stored form of l: the format version, the flags, l.seen and the range bounds
-// (each with a length prefix), and a checksum. The zero value encodes as just the format version.
+// encode returns the stored form of l:
+//
+//	        +--------------+------------+------+--------+----------+
+//	record  | version (1B) | flags (1B) | seen | ranges | CRC (4B) |
+//	        +--------------+------------+------+--------+----------+
+//	        +-------------+-------------+
+//	range   | lower bound | upper bound |
+//	        +-------------+-------------+
+//
+// The vector seen and each bound follow their length as a varint. If l has no ranges and an empty
+// vector, the record is only the version.
 func (l lostRanges) encode() []byte {
 	if len(l.ranges) == 0 && len(l.seen) == 0 {
 		return []byte{records.Version}

@@ -201,8 +201,14 @@ func lostSlot(id ring.PartitionID, self ring.MemberID, r *ring.Ring, move replic
 	return LostSlotStatus(&role), role.IsOwner
 }
 
-// encode returns the stored form of s: the format version, the flags, s.arrival, s.fence, s.lastKey
-// (as three length-prefixed strings), and a CRC-32C.
+// encode returns the stored form of s:
+//
+//	+--------------+------------+------------------+----------------+---------+----------+
+//	| version (1B) | flags (1B) | arrival (varint) | fence (varint) | lastKey | CRC (4B) |
+//	+--------------+------------+------------------+----------------+---------+----------+
+//
+// From the lowest bit on, the flags are hasArrived, hasKeys, isCopy, wasDropped and keptObjects.
+// lastKey is a bucket type, a bucket and a key, each after its length as a varint.
 func (s *SlotStatus) encode() []byte {
 	var flags byte
 	for i, flag := range [...]bool{s.hasArrived, s.hasKeys, s.isCopy, s.wasDropped, s.keptObjects} {

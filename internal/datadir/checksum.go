@@ -16,6 +16,9 @@ var ErrCorrupt = errors.New("the file is corrupt")
 
 // WithChecksumField adds a checksum to a JSON object that is not empty, as its last field. It is
 // for files whose readers ignore unknown fields.
+//
+//	{FIELDS,
+//	 "checksum": "8 HEX DIGITS"}
 func WithChecksumField(object []byte) []byte {
 	fields := bytes.TrimSpace(bytes.TrimSuffix(object, []byte("}")))
 	return withChecksum(fmt.Appendf(nil, "%s,\n ", fields))
@@ -23,6 +26,9 @@ func WithChecksumField(object []byte) []byte {
 
 // WithChecksumLine adds a checksum behind a JSON value, as a second value. It is for files whose
 // readers stop after the first value.
+//
+//	VALUE
+//	{"checksum": "8 HEX DIGITS"}
 func WithChecksumLine(value []byte) []byte {
 	return withChecksum(fmt.Appendf(nil, "%s\n{", bytes.TrimSpace(value)))
 }

@@ -91,6 +91,11 @@ func errNotRemembered(message string) error {
 	return &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true, Lasting: true, Message: message}
 }
 
+// encodeCall encodes the answer to a request, as an entity remembers it:
+//
+//	+------------------+--------------+-----------------+------+-----------------+------+
+//	| request id (16B) | outcome (1B) | length (varint) | Code | length (varint) | Body |
+//	+------------------+--------------+-----------------+------+-----------------+------+
 func encodeCall(request causal.RequestID, a replica.CallAnswer) []byte {
 	outcome := entrySucceeded
 	if a.Failed {

@@ -17,8 +17,14 @@ type redoRecord struct {
 	rest []storage.Op
 }
 
-// encode returns the version, the witness and the other ops. An op is its kind, its key and its value.
-// A length precedes the key and the value.
+// encode returns the stored form of r. Its key is 'm', "redo/", and its number (8B, big-endian).
+//
+//	        +--------------+-----------------+------------+
+//	record  | version (1B) | witness (an op) | rest (ops) |
+//	        +--------------+-----------------+------------+
+//	        +-----------+-----------------+-----+-----------------+-------+
+//	op      | Kind (1B) | length (varint) | Key | length (varint) | Value |
+//	        +-----------+-----------------+-----+-----------------+-------+
 func (r redoRecord) encode() []byte {
 	b := make([]byte, 0, storage.SizeOf(r.rest)+len(r.rest)*opOverheadMax)
 	b = appendOp(append(b, redoVersion), r.witness)

@@ -6,9 +6,17 @@ import (
 	"hash/crc32"
 )
 
-// A journal entry is stored as: entryVersion, the three numbers of its journalEntryHeader, any
-// number of keys and values, and a CRC-32C of all that. Numbers are varints. Keys and values are
-// length-prefixed.
+// entryVersion is the first byte of a journal entry:
+//
+//	       +--------------+------------------+---------------+-----------------+--------+----------+
+//	entry  | version (1B) | journal (varint) | size (varint) | number (varint) | values | CRC (4B) |
+//	       +--------------+------------------+---------------+-----------------+--------+----------+
+//	       +-----------------+-----+-----------------+-------+
+//	value  | length (varint) | key | length (varint) | value |
+//	       +-----------------+-----+-----------------+-------+
+//
+// The three numbers are the entry's journalEntryHeader. The CRC is a big-endian CRC-32C of everything
+// before it. A value may also be a suffix of a growing record: see appendSuffix.
 const entryVersion = 1
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

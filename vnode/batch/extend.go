@@ -73,6 +73,12 @@ func (b *Writer) Extend(g *Growing) {
 }
 
 // appendSuffix appends to dst a journal key and value, which record that suffix was appended to g.
+//
+//	+-----------------+-----------------+-------+-----------------+----------+--------+
+//	| length (varint) | suffixMark (1B) | g.Key | length (varint) | CRC (4B) | suffix |
+//	+-----------------+-----------------+-------+-----------------+----------+--------+
+//
+// Each length covers the two fields after it. The CRC is that of g's value without the suffix.
 func appendSuffix(dst []byte, g *Growing, suffix []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(1+len(g.Key)))
 	dst = append(dst, suffixMark)

@@ -146,8 +146,16 @@ func (l *Log) drop() {
 
 func (l *Log) saveHeader() { l.logs.batch.Set(l.key, l.encode()) }
 
-// encode returns the header as a checksummed record: h.feed, h.generation and h.floor, followed by
-// the first dot and the start time of each segment. All numbers are 64-bit big-endian.
+// encode returns the header as a record:
+//
+//	         +--------------+-----------+-----------------+-------------+----------+----------+
+//	header   | version (1B) | feed (8B) | generation (8B) | floor (16B) | segments | CRC (4B) |
+//	         +--------------+-----------+-----------------+-------------+----------+----------+
+//	         +-------------+------------+
+//	segment  | first (16B) | began (8B) |
+//	         +-------------+------------+
+//
+// The dots floor and first each consist of an actor (8B) and a counter (8B).
 func (h *header) encode() []byte {
 	numbers := []uint64{h.feed, h.generation, uint64(h.floor.Actor), h.floor.Counter}
 	for _, s := range h.segments {
@@ -186,8 +194,12 @@ func (h *header) decode(record []byte) error {
 	return nil
 }
 
-// appendEntry encodes a log entry for k into b, which must be empty. The entry is a checksummed
-// record of the bucket, in sortkey encoding, followed by the key.
+// appendEntry encodes a log entry for k into b, which must be empty. The bucket type and the entry's
+// dot are in its storage key (see storage.ChangeKey).
+//
+//	+--------------+------------------+-----+----------+
+//	| version (1B) | bucket (sortkey) | key | CRC (4B) |
+//	+--------------+------------------+-----+----------+
 func appendEntry(b []byte, k replica.Key) []byte {
 	b = append(b, records.Version)
 	return records.Seal(append(sortkey.Append(b, []byte(k.Bucket)), k.Key...))

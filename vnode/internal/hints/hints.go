@@ -89,6 +89,8 @@ func (hs *Hints) Merged(k replica.Key) (causal.Object, error) {
 }
 
 // Save stores an encoded object in place of the given hint, which must come from Load.
+//
+// The record of a hint is just that object (see causal.AppendObject), with all its values inline.
 func (hs *Hints) Save(before Hint, encoded []byte) error {
 	added := 0
 	if before.size == 0 {

@@ -119,13 +119,23 @@ func (t *Totals) save(set func(key, value []byte), id ring.PartitionID) {
 	set(records.PartitionKey(id, checksumRecord), encodeChecksum(encoded))
 }
 
-// encodeChecksum returns a record that holds the checksum of the given bytes.
+// encodeChecksum returns a record that holds the checksum of the given bytes:
+//
+//	+--------------+-----------------------------+
+//	| version (1B) | CRC-32C of these bytes (4B) |
+//	+--------------+-----------------------------+
 func encodeChecksum(of []byte) []byte {
 	return binary.BigEndian.AppendUint32([]byte{records.Version}, records.Checksum(of))
 }
 
-// encode returns a record that has the format version, and then the number and size of the hints
-// for each replica slot.
+// encode returns a record with the totals of each replica slot, from slot 0 on:
+//
+//	        +--------------+-------+
+//	record  | version (1B) | slots |
+//	        +--------------+-------+
+//	        +------------+------------+
+//	slot    | Count (8B) | Bytes (8B) |
+//	        +------------+------------+
 func (t *Totals) encode() []byte {
 	b := append(make([]byte, 0, 1+16*len(t.Count)), records.Version)
 	for i := range t.Count {

@@ -210,8 +210,11 @@ type actorRecord struct {
 
 const actorRecordBytes = 1 + 1 + 4*8 + 4
 
-// encode returns r as a record: the format version, r.isClean, the other four fields as big-endian
-// numbers, and a checksum.
+// encode returns r as a record:
+//
+//	+--------------+--------------+------------+--------------+------------+-----------------+----------+
+//	| version (1B) | isClean (1B) | actor (8B) | counter (8B) | clock (8B) | startCount (8B) | CRC (4B) |
+//	+--------------+--------------+------------+--------------+------------+-----------------+----------+
 func (r actorRecord) encode() []byte {
 	b := append(make([]byte, 0, actorRecordBytes), records.Version, 0)
 	if r.isClean {

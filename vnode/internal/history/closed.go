@@ -17,6 +17,10 @@ import (
 func (h *History) ClosedUpTo() time.Time { return h.closedUpTo }
 
 // CloseUpTo advances ClosedUpTo to the given time, and stores it. It ignores an earlier time.
+//
+//	+--------------+------------------------+----------+
+//	| version (1B) | Unix milliseconds (8B) | CRC (4B) |
+//	+--------------+------------------------+----------+
 func (h *History) CloseUpTo(upTo time.Time) {
 	if upTo.After(h.closedUpTo) {
 		h.closedUpTo = upTo

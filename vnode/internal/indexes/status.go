@@ -14,10 +14,10 @@ import (
 
 // A vnode stores the status of its indexes in two records, each with a checksum:
 //
-//   - localRecord lists the local copies, in the format of releases 0.3 to 0.5. Each has the fields
-//     bucketType, name and next, in sortkey encoding.
-//   - memberindex.StatusKey has the last generation, and then lists the member-wide indexes. Each has
-//     the same fields, followed by its generation and needsSweep.
+//   - localRecord lists the local copies, in the format of releases 0.3 to 0.5.
+//   - memberindex.StatusKey has the last generation, and then lists the member-wide indexes.
+//
+// Indexes.save shows their layout.
 const localRecord = "indexes"
 
 // upToDate is a made-up index in localRecord. It says that the member-wide indexes have followed every
@@ -94,6 +94,19 @@ func (ix *Indexes) loadMemberWide(record []byte, isUpToDate bool) error {
 	return err
 }
 
+// save stores the two records with the status of the indexes:
+//
+//	             +--------------+---------+----------+
+//	local        | version (1B) | indexes | CRC (4B) |
+//	             +--------------+---------+----------+
+//	             +--------------+---------------------+---------+----------+
+//	member-wide  | version (1B) | lastGeneration (4B) | indexes | CRC (4B) |
+//	             +--------------+---------------------+---------+----------+
+//	             +------------+------+------+-----------------+-----------------+
+//	index        | bucketType | name | next | generation (4B) | needsSweep (1B) |
+//	             +------------+------+------+-----------------+-----------------+
+//
+// The first three fields of an index are parts of a sortkey. A local index has only these.
 func (ix *Indexes) save() {
 	local := []byte{records.Version}
 	wide := binary.BigEndian.AppendUint32([]byte{records.Version}, uint32(ix.lastGeneration))

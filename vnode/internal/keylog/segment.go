@@ -7,11 +7,20 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// A segment is a record with a checksummed header and up to segmentEntries entries. An entry is stored as:
+// A segment is a record with a header and up to segmentEntries entries. The CRC covers only the header.
 //
-//   - a varint: twice the length of the key, plus 1 if the class or the bucket differs from that of the entry before;
-//   - only then the class as a varint, and the bucket type and the bucket, each after its length;
-//   - the key, and the 8 bytes of Entry.Delta.
+//	             +--------------+-------------+-------------+----------+---------+
+//	segment      | version (1B) | oldest (8B) | number (8B) | CRC (4B) | entries |
+//	             +--------------+-------------+-------------+----------+---------+
+//	             +---------------+----------------+-------------+--------+---------------+------------+
+//	long entry   | 2n+1 (varint) | class (varint) | bucket type | bucket | key (n bytes) | Delta (8B) |
+//	             +---------------+----------------+-------------+--------+---------------+------------+
+//	             +-------------+---------------+------------+
+//	short entry  | 2n (varint) | key (n bytes) | Delta (8B) |
+//	             +-------------+---------------+------------+
+//
+// The bucket type and the bucket each follow their length as a varint. A short entry has the class,
+// the bucket type and the bucket of the entry before it.
 
 // segmentEntries is the number of entries in a full segment. It is large enough to amortize the
 // cost of writing a segment. Each vnode keeps one segment in memory.

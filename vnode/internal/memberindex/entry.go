@@ -30,6 +30,15 @@ type Entry struct {
 
 // KeyValue returns the value of an object's entry in the index of keys, and whether it has an entry.
 // A deleted strict key has one, because its deletion may be accepted here but never be chosen.
+//
+//	                    +--------------+-------------+----------+
+//	expiring key        | version (1B) | expiry (8B) | CRC (4B) |
+//	                    +--------------+-------------+----------+
+//	                    +--------------+--------+------------------------------+----------+
+//	deleted strict key  | version (1B) | 0 (8B) | object (causal.AppendObject) | CRC (4B) |
+//	                    +--------------+--------+------------------------------+----------+
+//
+// The value of any other entry is empty.
 func KeyValue(o causal.Object) (value []byte, isListed bool) {
 	switch {
 	case o.Live() || o.IsUnsettled():

@@ -30,7 +30,11 @@ const (
 	statusName  = "status"
 )
 
-// AppendKey appends the storage key of an entry.
+// AppendKey appends the storage key of an entry. Its four names are parts of a sortkey.
+//
+//	+-----+-------------+-------+--------+------+----------------+-----------------+
+//	| 'o' | bucket type | index | bucket | name | partition (2B) | generation (4B) |
+//	+-----+-------------+-------+--------+------+----------------+-----------------+
 func (s Share) AppendKey(dst []byte, bucket, name string) []byte {
 	return s.appendSuffix(storage.AppendMemberIndexPrefix(dst, s.Type, s.Index, bucket, name))
 }

@@ -18,6 +18,13 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 func Checksum(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 
 // Seal finishes a record by appending its checksum. The record must begin with Version.
+//
+//	+--------------+------+----------+
+//	| Version (1B) | body | CRC (4B) |
+//	+--------------+------+----------+
+//
+// The CRC is a CRC-32C of everything before it. In all records of a vnode, numbers of a fixed size
+// are big-endian.
 func Seal(b []byte) []byte { return binary.BigEndian.AppendUint32(b, Checksum(b)) }
 
 // Unseal checks a sealed record, and returns the bytes between its version and its checksum. All of

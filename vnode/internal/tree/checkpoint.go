@@ -15,6 +15,12 @@ import (
 // the result only if it matches the stored roots.
 
 // SaveSums stores the leaf hashes, so that the next start need not compute them.
+//
+// Sparse trees also store the checkpoint, which is the number of the key log's next entry:
+//
+//	+--------------+-----------------+----------+
+//	| version (1B) | checkpoint (8B) | CRC (4B) |
+//	+--------------+-----------------+----------+
 func (t *Trees) SaveSums() {
 	if t.sums == nil {
 		return

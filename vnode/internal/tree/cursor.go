@@ -11,6 +11,10 @@ func (t *Trees) Cursor() replica.ScanCursor { return t.cursor }
 
 // SaveCursor stores the position at which an interrupted anti-entropy scan resumes. A zero c
 // removes the stored position.
+//
+//	+--------------+------------+----------------------------+----------+
+//	| version (1B) | class (1B) | the storage key of c.After | CRC (4B) |
+//	+--------------+------------+----------------------------+----------+
 func (t *Trees) SaveCursor(c replica.ScanCursor) {
 	if c == t.cursor {
 		return

@@ -130,6 +130,10 @@ func (t *Trees) entryKey(class int, leaf uint32, k replica.Key) []byte {
 }
 
 // setEntry stores k's tree entry without updating the tree's hashes.
+//
+//	+--------------+--------------------------+
+//	| version (1B) | the object's digest (8B) |
+//	+--------------+--------------------------+
 func (t *Trees) setEntry(class int, leaf uint32, k replica.Key, e Entry) {
 	if e.IsLive && t.sparse != nil {
 		t.sparse.unlisted = replica.Key{}

@@ -173,8 +173,14 @@ const (
 
 const rootBytes = 1 + 8 + 8
 
-// append encodes rs into b, which must be empty. The record has a flags byte, then the class
-// number, root hash and key count of each non-empty tree, and a checksum.
+// append encodes rs into b, which must be empty. The record leaves out empty trees.
+//
+//	        +--------------+------------+-------+----------+
+//	record  | version (1B) | flags (1B) | trees | CRC (4B) |
+//	        +--------------+------------+-------+----------+
+//	        +------------+----------------+----------------+
+//	tree    | class (1B) | root hash (8B) | key count (8B) |
+//	        +------------+----------------+----------------+
 func (rs *roots) append(b []byte) []byte {
 	var flags byte
 	if rs.isDoubted {

@@ -118,8 +118,14 @@ func (t *Trees) leafSums() (*leafHashes, error) {
 	return tr, nil
 }
 
-// encode returns a checksummed record: the number of leaves, and then for each tree its class
-// number and all its leaf hashes.
+// encode returns the record of the leaf hashes:
+//
+//	        +--------------+-----------------------+-------+----------+
+//	record  | version (1B) | number of leaves (4B) | trees | CRC (4B) |
+//	        +--------------+-----------------------+-------+----------+
+//	        +------------+-----------------------+
+//	tree    | class (1B) | leaf hashes (8B each) |
+//	        +------------+-----------------------+
 func (tr *leafHashes) encode(classes int) []byte {
 	b := binary.BigEndian.AppendUint32([]byte{records.Version}, tr.leaves)
 	b = slices.Grow(b, len(tr.byClass)*(1+8*int(tr.leaves)))

@@ -38,7 +38,16 @@ func (w *watermarks) setLog(mark watermark) {
 	w.logs[0] = mark
 }
 
-// encode returns the version, the number and the length of each file, and a checksum. It reuses buffer.
+// encode returns the contents of WatermarksFile. It reuses buffer.
+//
+//	           +--------------+------------------------+---------------------------+---------------+
+//	file       | version (1B) | manifest (a watermark) | logs (logsMax watermarks) | checksum (4B) |
+//	           +--------------+------------------------+---------------------------+---------------+
+//	           +-------------+------------+
+//	watermark  | number (8B) | bytes (8B) |
+//	           +-------------+------------+
+//
+// Numbers are little-endian. The checksum covers everything before it.
 func (w *watermarks) encode(buffer []byte) []byte {
 	b := append(buffer[:0], watermarksVersion)
 	b = w.manifest.appendTo(b)
