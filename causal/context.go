@@ -109,7 +109,7 @@ func (c Context) Read(o Object) Context { return Context{Seen: o.Context}.WithOw
 // Format versions of sealed contexts. Version 1 is used if Context.Own is empty and Context.Absent
 // is false. Context.Absent is encoded as version 2 with an empty Own list, so that releases without
 // that field can still decode the context. Version 3 is version 2 with both Context.Absent and an
-// Own list. Only a shortened context has both, and releases before 0.7 can't decode it.
+// Own list. Only a shortened context has both.
 const (
 	seenOnly     = 1
 	seenAndOwn   = 2

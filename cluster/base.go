@@ -58,11 +58,7 @@ type nodeBase struct {
 	doubts      atomic.Uint64               // counts the doubts that stateComparer has yet to settle
 	isDiscarded atomic.Bool                 // the state is known to be wrong, and the member is about to end
 	forkedLog   atomic.Pointer[string]      // the name of a log that is known to have forked
-	// isForkLeftToVotes is set once a leader was too old to end a fork.
-	isForkLeftToVotes atomic.Bool
-	// hasLostFork is true if the previous process has discarded its side of a fork. It is set before raft starts.
-	hasLostFork bool
-	doubted     chan struct{} // capacity 1; signaled by the method doubt
+	doubted     chan struct{}               // capacity 1; signaled by the method doubt
 
 	ctx     context.Context // canceled by Node.Close
 	cancel  context.CancelFunc

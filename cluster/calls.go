@@ -39,13 +39,12 @@ type callRequest struct {
 	Member  *state.Member   `json:"member,omitempty"`
 	Command json.RawMessage `json:"command,omitempty"`
 	// Succeeds is true if the joining member wants to replace a lost member of the same name
-	// (Config.Succeeds). Earlier releases ignore the field, and reject a name that is in use.
+	// (Config.Succeeds).
 	Succeeds bool `json:"succeeds,omitempty"`
 	// Rejoins is true if the joining member is a gateway that has reset its directory. It takes its
-	// name from a gateway that is down even if Succeeds is set. Releases up to 0.7 ignore the field.
+	// name from a gateway that is down even if Succeeds is set.
 	Rejoins bool `json:"rejoins,omitempty"`
-	// GRPC is the caller's address, and Process tells its process from others with the same id. Releases
-	// up to 0.7 send no Process, and GRPC only in callReturn.
+	// GRPC is the caller's address, and Process tells its process from others with the same id.
 	GRPC    string `json:"grpc,omitempty"`
 	Process uint64 `json:"process,omitempty"`
 	// Starts is how many times a restarted member has started, according to its data directory.
@@ -66,13 +65,13 @@ type callRequest struct {
 	// state, it omits the state from its response.
 	Known *clusterStateID `json:"known,omitempty"`
 	// Served has the contentHash of the caller's state. If the receiver has another state of that version,
-	// it refuses the call. Releases up to 0.5 ignore it.
+	// it refuses the call.
 	Served *stateFingerprint `json:"served,omitempty"`
-	// VoteOn makes callState return a vote on that state, and nothing else. Releases up to 0.5 ignore it.
+	// VoteOn makes callState return a vote on that state, and nothing else.
 	VoteOn *clusterStateID `json:"vote_on,omitempty"`
 	// Forked is set in callFork if the caller knows that the log of its state has forked.
 	Forked bool `json:"forked,omitempty"`
-	// Confirmed makes callState fail unless the member confirms that it is the leader. Earlier releases ignore it.
+	// Confirmed makes callState fail unless the member confirms that it is the leader.
 	Confirmed bool `json:"confirmed,omitempty"`
 	// Query is the opaque request that Node.Query sends to the receiver's Config.AnswerQuery.
 	Query []byte `json:"query,omitempty"`
@@ -252,6 +251,9 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (callRespon
 	if q.Cluster != s.ClusterID && !(q.Cluster == "" && kind == callJoin) {
 		return callResponse{}, replica.ReasonOtherCluster.Errorf(
 			"the member here belongs to cluster %s, the caller belongs to cluster %s: a data directory stays with its cluster; use the address of a member of its own, or an empty directory", s.ClusterID, q.Cluster)
+	}
+	if err := n.checkCallerRelease(kind, q); err != nil {
+		return callResponse{}, err
 	}
 	if err := n.checkCallerIsNoCopy(ctx, kind, q); err != nil {
 		return callResponse{}, err

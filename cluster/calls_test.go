@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 // handle passes a call to the member. The call comes from its own cluster.
 func (h *host) handle(kind string, q callRequest) (a callResponse) {
 	q.Cluster = h.dir.ClusterID()
+	q.Process = cmp.Or(q.Process, 1)
 	check(h.t, json.Unmarshal(must(h.node.HandleCall(within(h.t), kind, must(json.Marshal(q)))), &a))
 	return a
 }

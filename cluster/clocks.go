@@ -3,12 +3,10 @@ package cluster
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -26,12 +24,11 @@ func (n *Node) TimeOfDay() clock.Estimate {
 	return n.peers.gossip.Load().clocks.Estimate(clock.Now(), hasOneClock(n.State(), n.id))
 }
 
-// hasOneClock reports whether no other storage member can report its time, so that self may rely on
-// its own clock. Gateways come and go, so a member does not wait for their clocks. Members of
-// release 0.1 don't report their time.
+// hasOneClock reports whether there is no other storage member, so that self may rely on
+// its own clock. Gateways come and go, so a member does not wait for their clocks.
 func hasOneClock(s *state.State, self ring.MemberID) bool {
 	for id, m := range s.Members {
-		if id != self && !m.Gone && m.Role == state.RoleStorage && reportsTime(m) {
+		if id != self && !m.Gone && m.Role == state.RoleStorage {
 			return false
 		}
 	}
@@ -40,7 +37,7 @@ func hasOneClock(s *state.State, self ring.MemberID) bool {
 
 // countsClock reports whether the member self includes the other member's clock in its estimate of
 // the time. Any number of gateways may run on one host, so they must not outvote storage members.
-// Their clocks count only if no other storage member reports its time.
+// Their clocks count only if there is no other storage member.
 func countsClock(s *state.State, self, other ring.MemberID) bool {
 	m, ok := s.Members[other]
 	return ok && other != self && !m.Gone && (m.Role == state.RoleStorage || hasOneClock(s, self))
@@ -54,18 +51,12 @@ func (b *nodeBase) countsClockOf(member string) bool {
 	return err == nil && s != nil && countsClock(s, b.id, id)
 }
 
-// reportsTime reports whether m tells other members the time on its clock. Members do so since
-// release 0.2, which is recognized here by CapabilityShed.
-func reportsTime(m state.Member) bool { return m.Capabilities.Has(state.CapabilityShed) }
-
 // AskClocks reads the clocks of a few other members concurrently. Gossip reads only one clock a
-// second, and none if its packets are dropped. The result is true if one of the members runs an
-// older release, which reports its time only through gossip. Call it after Start.
-func (n *Node) AskClocks(ctx context.Context) (awaitsGossip bool) {
+// second, and none if its packets are dropped. Call it after Start.
+func (n *Node) AskClocks(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, clocksWithin)
 	defer cancel()
 	var all sync.WaitGroup
-	var isOlder atomic.Bool
 	for _, id := range n.clocksToAsk() {
 		all.Go(func() {
 			addr, ok := n.peers.resolve(id)
@@ -74,25 +65,21 @@ func (n *Node) AskClocks(ctx context.Context) (awaitsGossip bool) {
 			}
 			sent := clock.Now()
 			a, err := n.ask(ctx, addr, callClock, callRequest{})
-			switch now := clock.Now(); {
-			case err == nil && a.From != n.id:
+			if now := clock.Now(); err == nil && a.From != n.id {
 				n.peers.gossip.Load().clocks.Note(a.From.String(), a.Time.Add(now.Sub(sent)/2), now)
-			case replica.KindOf(err) == replica.KindInvalid:
-				isOlder.Store(true)
 			}
 		})
 	}
 	all.Wait()
-	return isOlder.Load()
 }
 
 // clocksToAsk picks up to clocksAsked other members at random, preferring members that gossip sees.
 func (n *Node) clocksToAsk() []ring.MemberID {
 	var seen, unseen []ring.MemberID
 	s, alive := n.State(), n.peers.alive()
-	for id, m := range s.Members {
+	for id := range s.Members {
 		switch {
-		case !countsClock(s, n.id, id) || !reportsTime(m):
+		case !countsClock(s, n.id, id):
 		case alive[id]:
 			seen = append(seen, id)
 		default:

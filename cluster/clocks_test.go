@@ -11,7 +11,7 @@ import (
 
 // However many gateways or former members have shown a wrong time, they don't move that of the storage members.
 func TestOnlyStorageMembersVoteOnTheTime(t *testing.T) {
-	storage := state.Member{Role: state.RoleStorage, Capabilities: state.Capabilities("").With(state.CapabilityShed)}
+	storage := state.Member{Role: state.RoleStorage}
 	gateway, gone := storage, storage
 	gateway.Role, gone.Gone = state.RoleGateway, true
 	self, second, now := ring.MemberID{1}, ring.MemberID{2}, time.Now()

@@ -83,7 +83,7 @@ func (n *Node) downGateways() []state.Member {
 func (n *Node) removeGateway(m state.Member, away time.Duration) {
 	s := n.State()
 	isBack := s.Members[m.ID].Starts != m.Starts || n.peers.gossip.Load().sees(m.ID)
-	if isBack || !m.Has(state.CapabilityRejoin) || isLastToRunAService(s, m.ID) {
+	if isBack || isLastToRunAService(s, m.ID) {
 		return
 	}
 	if err := n.consensus.propose(state.Command{RemoveMember: &state.RemoveMember{ID: m.ID}}); err != nil {

@@ -12,7 +12,7 @@ import (
 )
 
 // TestWhichGatewaysAreRemoved checks that the leader removes the gateways that are down, unless they
-// are of an earlier release, or are the last to run a service.
+// are the last to run a service. The release that the state lists for them does not matter.
 func TestWhichGatewaysAreRemoved(t *testing.T) {
 	t.Parallel()
 	h := newCluster(t, newFakeNet(), 1, func(c *Config) { c.RemoveGatewayAfter = 50 * time.Millisecond })[0]
@@ -27,7 +27,7 @@ func TestWhichGatewaysAreRemoved(t *testing.T) {
 	}
 	wantEqual(t, "gateways that count as down while a storage member is", len(h.node.downGateways()), 0)
 	mustAgree(t, h, removeMember(memberID(lost)))
-	h.await("two gateways are removed", func() bool { return len(h.node.State().Removed) >= 3 })
+	h.await("three gateways are removed", func() bool { return len(h.node.State().Removed) >= 4 })
 	for _, m := range h.node.downGateways() {
 		h.node.removeGateway(m, time.Hour)
 	}
@@ -36,7 +36,7 @@ func TestWhichGatewaysAreRemoved(t *testing.T) {
 	if !removed[one] {
 		one = memberID(sameService)
 	}
-	wantEqual(t, "removed", removed, map[ring.MemberID]bool{memberID(lost): true, memberID(plain): true, one: true})
+	wantEqual(t, "removed", removed, map[ring.MemberID]bool{memberID(lost): true, memberID(older): true, memberID(plain): true, one: true})
 }
 
 // TestGatewayLearnsOfItsRemoval checks that a gateway knows of its isolation before it can be removed, and

@@ -68,7 +68,7 @@ func (d *removalWatcher) depart() {
 
 // hasMissedRemoval asks another member whether this member has been removed from the raft
 // configuration. Raft does not send that entry to the removed member if an earlier entry is still
-// in flight, as is common under load. Earlier releases refuse the call.
+// in flight, as is common under load.
 func (d *removalWatcher) hasMissedRemoval(s *state.State) bool {
 	if _, hasLeader := d.consensus.leader(); hasLeader {
 		return false

@@ -64,7 +64,7 @@ type startsOnDisk struct {
 const (
 	dirFormat = 1
 	// sparseFormat is the format number written to datadir.IdentityFile while the store's Merkle trees
-	// may lack entries; see SetSparseTrees. The file is otherwise the same.
+	// may lack entries; see MarkSparseTrees. The file is otherwise the same.
 	sparseFormat = 2
 	// redoFormat replaces sparseFormat while the store may have a redo record; see SetRedoMark.
 	redoFormat = 3
@@ -343,21 +343,12 @@ func (d *Dir) Store() (string, error) {
 // SetStore sets the name of the store, durably.
 func (d *Dir) SetStore(name string) error { return d.write(datadir.StoreFile, storeID{Store: name}) }
 
-// HasSparseTrees returns the value last saved by SetSparseTrees.
-func (d *Dir) HasSparseTrees() bool { return isSparseFormat(d.identity().Format) }
-
 func isSparseFormat(format int) bool { return format == sparseFormat || format == redoFormat }
 
-// SetSparseTrees durably records whether the store's Merkle trees may lack entries. While isSparse
-// is true, earlier releases, which rely on those entries, refuse to open the directory.
-func (d *Dir) SetSparseTrees(isSparse bool) error {
-	return d.change(func(i *memberIdentity) {
-		if isSparse {
-			i.Format = max(i.Format, sparseFormat)
-		} else if i.Format == sparseFormat {
-			i.Format = dirFormat
-		}
-	})
+// MarkSparseTrees durably records that the store's Merkle trees may lack entries. Releases up to 0.2,
+// which rely on those entries, then refuse to open the directory.
+func (d *Dir) MarkSparseTrees() error {
+	return d.change(func(i *memberIdentity) { i.Format = max(i.Format, sparseFormat) })
 }
 
 // HasRedoMark returns the value last saved by SetRedoMark.
@@ -365,7 +356,7 @@ func (d *Dir) HasRedoMark() bool { return d.identity().Format == redoFormat }
 
 // SetRedoMark durably records whether the store may have the redo record of an ingestion. While isSet
 // is true, releases up to 0.6, which would ignore that record, refuse to open the directory. Setting the
-// mark implies SetSparseTrees(true).
+// mark implies MarkSparseTrees.
 func (d *Dir) SetRedoMark(isSet bool) error {
 	return d.change(func(i *memberIdentity) {
 		if isSet {

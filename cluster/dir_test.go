@@ -133,19 +133,19 @@ func TestRedoMark(t *testing.T) {
 	path := t.TempDir()
 	d, err := OpenDir(path, "m")
 	check(t, err)
-	check(t, d.SetSparseTrees(true))
+	check(t, d.MarkSparseTrees())
 	check(t, d.SetRedoMark(true))
-	check(t, d.SetSparseTrees(true))
+	check(t, d.MarkSparseTrees())
 	check(t, d.Close())
 
 	d, err = OpenDir(path, "m")
 	check(t, err)
 	defer d.Close()
-	if format := d.identity().Format; format != 3 || !d.HasRedoMark() || !d.HasSparseTrees() {
+	if format := d.identity().Format; format != 3 || !d.HasRedoMark() {
 		t.Errorf("with the mark, the format is %d", format)
 	}
 	check(t, d.SetRedoMark(false))
-	if format := d.identity().Format; format != 2 || d.HasRedoMark() || !d.HasSparseTrees() {
+	if format := d.identity().Format; format != 2 || d.HasRedoMark() {
 		t.Errorf("without the mark, the format is %d", format)
 	}
 }

@@ -137,7 +137,7 @@ func (c *stateComparer) ruleOutCorruptLog(round int) (bool, error) {
 	if !c.hasForked(served.State) || !haveForked(served.State, c.consensus.logged.Load()) {
 		return true, nil
 	}
-	verdict := c.judge(served, false)
+	verdict := c.judge(served)
 	if verdict == stateRight && c.State() == served.State {
 		return false, c.discard(true, false)
 	}
@@ -148,13 +148,7 @@ func (c *stateComparer) ruleOutCorruptLog(round int) (bool, error) {
 func (c *stateComparer) shareFork() {
 	if leader, ok := c.consensus.leader(); ok && leader != c.id {
 		addr, _ := c.peers.resolve(leader)
-		err := c.askAboutFork(c.ctx, addr)
-		if replica.ReasonOf(err) == replica.ReasonUnknownCall {
-			c.forkedLog.Store(nil) // A leader of release 0.6 or earlier ends no fork, so the votes decide.
-			c.isForkLeftToVotes.Store(true)
-			return
-		}
-		if err == nil {
+		if c.askAboutFork(c.ctx, addr) == nil {
 			return
 		}
 	}
@@ -169,7 +163,7 @@ func (c *stateComparer) endFork(round int) error {
 		return nil
 	}
 	mayBeCorrupt := c.contradictsLog() || haveForked(first, c.State())
-	switch verdict := c.judge(newHashedState(first), false); {
+	switch verdict := c.judge(newHashedState(first)); {
 	case verdict == stateWrong: // What looks like a fork is a fault of this member's log.
 		return c.discard(false, false)
 	case verdict != stateRight && (mayBeCorrupt || round < forkRoundsMax):

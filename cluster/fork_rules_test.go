@@ -67,29 +67,16 @@ func TestForkOfAFormerLogRaisesNoDoubt(t *testing.T) {
 	wantEqual(t, "doubt", h.node.DoubtsState(), false)
 }
 
-func TestVotesDecideUnderALeaderThatEndsNoFork(t *testing.T) {
-	h := idleHost(t, gateway)
-	h.net.play("m1:1", refuses(replica.KindInvalid, "kind"))
-	h.node.forkedLog.Store(new(h.node.State().Log()))
-	h.node.comparer.shareFork()
-	wantEqual(t, "the member waits for the fork to end", h.node.hasForked(h.node.State()), false)
-	wantEqual(t, "the fork is left to the votes", h.node.isForkLeftToVotes.Load(), true)
-}
-
-// The events of damaged files raise disk_failing, although a fork is no fault of the disk.
-func TestDiscardAfterAForkReportsNoDamage(t *testing.T) {
+func TestDiscardIsReportedAsDamage(t *testing.T) {
 	t.Parallel()
-	for _, isFork := range []bool{false, true} {
-		h := follower(t, newCluster(t, newFakeNet(), 3))
-		h.node.isForkLeftToVotes.Store(isFork)
-		wantEqual(t, "end", h.node.consensus.discardState(h.node.State(), false), ErrStateDiscarded)
-		h.stop()
-		var log logLines
-		h.start(log.collect)
-		h.started()
-		wantEqual(t, "a damaged state is reported", log.has(event.FileDamaged.Text), !isFork)
-		wantEqual(t, "a damaged log is reported", log.has(event.RaftLogDamaged.Text), !isFork)
-	}
+	h := follower(t, newCluster(t, newFakeNet(), 3))
+	wantEqual(t, "end", h.node.consensus.discardState(h.node.State(), false), ErrStateDiscarded)
+	h.stop()
+	var log logLines
+	h.start(log.collect)
+	h.started()
+	wantEqual(t, "a damaged state is reported", log.has(event.FileDamaged.Text), true)
+	wantEqual(t, "a damaged log is reported", log.has(event.RaftLogDamaged.Text), true)
 }
 
 // serveOtherSide lets the member serve the bucket types a and b, while its log goes on with c.

@@ -53,7 +53,7 @@ type pollQuery struct {
 }
 
 // findPoll asks all storage members whether they have had a poll that q asks for. It also reports
-// whether all have answered. Members of release 0.7 or earlier always answer no.
+// whether all have answered.
 func (n *Node) findPoll(ctx context.Context, q pollQuery) (isFound, haveAllAnswered bool) {
 	if n.polls.has(q, clock.Now()) {
 		return true, true
@@ -69,7 +69,7 @@ func (n *Node) findPoll(ctx context.Context, q pollQuery) (isFound, haveAllAnswe
 		}
 		all.Go(func() {
 			a, err := n.ask(ctx, addr, callClock, callRequest{Poll: &q})
-			if err != nil && replica.ReasonOf(err) != replica.ReasonUnknownCall {
+			if err != nil {
 				missed.Store(true)
 			}
 			if a.HasPoll {

@@ -86,7 +86,7 @@ func TestOnlyAnAbsentMemberIsGivenUp(t *testing.T) {
 
 	t.Log("a member that is out does not pass its own refusal on to a new member")
 	f.play(h.addr, saysRemoved)
-	body, err := json.Marshal(callRequest{From: memberID(4), Member: &addMember(4).AddMember.Member})
+	body, err := json.Marshal(callRequest{From: memberID(4), Process: 1, Member: &addMember(4).AddMember.Member})
 	check(t, err)
 	_, err = follower.node.answer(within(t), callJoin, body)
 	wantEqual(t, "the answer", err, error(errNoLeader))

@@ -20,11 +20,11 @@ type gossipMeta struct {
 	Starts uint64 `json:"s"`
 	// Counted is true if Starts has risen in this process, and so is not just what its directory says.
 	Counted bool `json:"c,omitempty"`
-	// Version is the version of the cluster state that the member's raft log has reached. Members
-	// of release 0.1, and gateways, omit it. A raft non-voter sends it only while its log is stuck:
+	// Version is the version of the cluster state that the member's raft log has reached. Gateways
+	// omit it. A raft non-voter sends it only while its log is stuck:
 	// see logLagMonitor.watchLogs.
 	Version *uint64 `json:"v,omitempty"`
-	// Release is the version of the member's program. Earlier releases omit it.
+	// Release is the version of the member's program.
 	Release string `json:"r,omitempty"`
 	// Sentinel is the member's Redis Sentinel address. It is omitted if the metadata would be too
 	// large.
@@ -134,7 +134,7 @@ func (g *gossip) AckPayload() []byte {
 	return strconv.AppendInt(nil, clock.Now().UnixMilli(), 10)
 }
 
-// NotifyPingComplete implements memberlist.PingDelegate. Members of release 0.1 send no time.
+// NotifyPingComplete implements memberlist.PingDelegate.
 func (g *gossip) NotifyPingComplete(other *memberlist.Node, rtt time.Duration, payload []byte) {
 	if millis, err := strconv.ParseInt(string(payload), 10, 64); err == nil && other.Name != g.self.String() {
 		g.clocks.Note(other.Name, time.UnixMilli(millis).Add(rtt/2), clock.Now())

@@ -84,9 +84,6 @@ func (k *keyRotation) askForKeys(ctx context.Context, m state.Member) (KeyReport
 	if m.ID == k.id {
 		return k.keyReport(), nil
 	}
-	if !m.Capabilities.Has(state.CapabilityGossipKeys) {
-		return KeyReport{}, errors.New("the member runs an earlier release, which does not report its gossip key")
-	}
 	addr, ok := k.peers.resolve(m.ID)
 	if !ok {
 		return KeyReport{}, errors.New("the member's address is not known")

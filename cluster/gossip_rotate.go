@@ -41,11 +41,6 @@ func (n *Node) RotateGossipKey(ctx context.Context, allowUnencrypted bool) (rota
 		if s.GossipKeys.Rotating() {
 			return state.Command{}, nil
 		}
-		// Check before proposing: a member of an earlier release exits when it finds this command in the
-		// raft log, even if the command is then refused.
-		if err := s.CheckKeepsGossipKeys(); err != nil {
-			return state.Command{}, err
-		}
 		if !s.Has(state.CapabilityTLSOnly) && !isOnOneHost(s) && !allowUnencrypted {
 			return state.Command{}, replica.Errorf(replica.KindPrecondition,
 				"not all members require TLS, so the new key could be read on the network: switch the cluster to TLS, or accept that with --allow-unencrypted")

@@ -69,25 +69,6 @@ func TestRotationWaitsAndResumes(t *testing.T) {
 	b.completes(2)
 }
 
-func TestGossipKeysNeedTheCapability(t *testing.T) {
-	t.Parallel()
-	f := newFakeNet()
-	a, b := newHost(t, f, "a"), newHost(t, f, "old")
-	earlier := func(c *Config) { c.Capabilities = state.CapabilitiesOf(4) }
-	a.start(begin)
-	b.start(gateway, earlier, joining(a.addr))
-	_, err := a.node.RotateGossipKey(within(t), true)
-	mustSay(t, err, "upgrade old")
-	b.stop()
-	b.start(gateway)
-	b.started()
-	must(a.node.RotateGossipKey(within(t), true))
-	mustSay(t, newHost(t, f, "c").try(gateway, earlier, joining(a.addr)), "gossip key")
-	b.stop()
-	b.start(gateway, earlier)
-	mustSay(t, b.awaitFailure(), "gossip key")
-}
-
 // Members that are one stage apart accept each other's gossip.
 func TestStagesUnderstandEachOther(t *testing.T) {
 	for _, flag := range [][]byte{nil, make([]byte, 16)} {

@@ -39,7 +39,7 @@ func (f *bootstrapper) join(ctx context.Context) error {
 	began, warned := clock.Now(), false
 	waits := make(map[string]*commitTimeoutBackoff)
 	for {
-		var nameTaken, refusal error
+		var nameTaken error
 		for _, addr := range f.searchAddrs(ctx) {
 			if waits[addr] == nil {
 				waits[addr] = new(commitTimeoutBackoff)
@@ -63,17 +63,12 @@ func (f *bootstrapper) join(ctx context.Context) error {
 			case isNameTaken && f.config.Succeeds, successorWaits(err):
 				nameTaken = err
 			case isNameTaken && f.rejoins(): // The gateway's former process may not have been silent for long enough.
-			case isNameTaken: // Releases up to 0.7 refuse a new disk that a later release admits.
-				refusal = last
 			case state.IsRefusal(err):
 				return last
 			}
 			if isElecting(err) || nameTaken != nil {
 				giveUp.Reset(joinWithin)
 			}
-		}
-		if refusal != nil && nameTaken == nil {
-			return refusal
 		}
 		waited, pause := clock.Now().Sub(began), retryEvery
 		if nameTaken != nil {

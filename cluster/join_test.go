@@ -14,7 +14,7 @@ import (
 )
 
 func TestJoinOutlastsElections(t *testing.T) {
-	electing := answers(callResponse{Err: &callError{Kind: errNoLeader.Kind, Message: errNoLeader.Message}})
+	electing := answers(callResponse{Err: &callError{Kind: errNoLeader.Kind, Field: errNoLeader.Field, Message: errNoLeader.Message}})
 	virtually(t, "the cluster has no leader for long, and then falls silent", func(t *testing.T) {
 		const elections = 5 * joinWithin
 		h, began := newHost(t, newFakeNet(), "new"), time.Now()

@@ -59,9 +59,7 @@ func (s *logStorage) open() (*logFile, error) {
 		event.DiskRolledBack.Report(s.log, "raft_log", true)
 		err = s.discard()
 	case damage != nil:
-		if !s.hasLostFork {
-			event.RaftLogDamaged.Report(s.log, "log", s.dir, "error", damage)
-		}
+		event.RaftLogDamaged.Report(s.log, "log", s.dir, "error", damage)
 		err = s.discard()
 	case isMissing(s.filePath()):
 		err = createLogFile(s.filePath(), nil)

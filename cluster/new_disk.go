@@ -35,7 +35,6 @@ func (n *Node) succeedIfRemovalStaged(ctx context.Context, successor state.Membe
 			return state.Command{}, nil
 		}
 		if !s.Staged[m.ID].Remove || m.Leaving {
-			// Refuse here, because a leader of an earlier release would give outdated advice.
 			return state.Command{}, state.NameTakenError(m)
 		}
 		alive := n.Alive()

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -38,7 +37,7 @@ func TestWhoMayUseAConfirmation(t *testing.T) {
 	confirm := state.Stage{Changes: map[ring.MemberID]state.Change{former.ID: {Remove: true, Own: true}}}
 	successor := former
 	successor.ID = memberID(9)
-	body, err := json.Marshal(callRequest{From: successor.ID, Member: &successor})
+	body, err := json.Marshal(callRequest{From: successor.ID, Process: 1, Member: &successor})
 	check(t, err)
 
 	t.Log("nobody, while the member answers")
@@ -55,10 +54,9 @@ func TestWhoMayUseAConfirmation(t *testing.T) {
 	_, err = asked.node.answer(context.WithValue(within(t), certifiedName{}, asked.name), callJoin, body)
 	mustSay(t, err, "names another member")
 
-	t.Log("the host itself, although a member of an earlier release refuses it, and it does not ask the leader")
-	f.play("earlier:1", refuses(replica.KindPrecondition, "name_taken"))
+	t.Log("the host itself, although it does not ask the leader")
 	check(t, os.RemoveAll(lost.path))
-	lost.start(current, joining("earlier:1", asked.addr))
+	lost.start(current, joining(asked.addr))
 	lost.started()
 	members := lost.node.State().Members
 	wantEqual(t, "the successor has joined", members[lost.dir.ID()].Placed, true)

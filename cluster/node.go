@@ -195,6 +195,9 @@ func (n *Node) Start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := n.checkReleasesOfOthers(ctx); err != nil {
+		return err
+	}
 	if err := n.checkFits(); err != nil {
 		return err
 	}

@@ -109,6 +109,9 @@ func (sc *startRecorder) rejoin(ctx context.Context) (asked []string, _ error) {
 			return nil, fmt.Errorf("rejoining the cluster at %s: %w", r.addr, r.err)
 		}
 	}
+	if err := checkNotAmongOldReleases(replies); err != nil {
+		return nil, err
+	}
 	if err := sc.checkSeeds(replies); err != nil {
 		return nil, err
 	}

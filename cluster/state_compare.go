@@ -4,7 +4,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/datadir"
@@ -82,12 +81,12 @@ func (c *stateComparer) compare(round int) (isSettled bool, _ error) {
 	}
 	isContradictory := c.contradictsLog()
 	served := c.hashedServed()
-	ofServed := c.judge(served, isContradictory)
+	ofServed := c.judge(served)
 	ofLog := stateUnopposed
 	if s := c.consensus.logged.Load(); s == served.State {
 		ofLog = ofServed
 	} else if s != nil && s.SharesLog(served.State) {
-		ofLog = c.judge(newHashedState(s), isContradictory)
+		ofLog = c.judge(newHashedState(s))
 	}
 	// If the two contradict each other, the one that is not right is wrong.
 	isOneRight := ofServed == stateRight || ofLog == stateRight
@@ -106,18 +105,18 @@ func (c *stateComparer) compare(round int) (isSettled bool, _ error) {
 }
 
 // judge asks some storage members, which may include this one, for their votes on s.
-func (c *stateComparer) judge(s *hashedState, isContradictory bool) stateVerdict {
+func (c *stateComparer) judge(s *hashedState) stateVerdict {
 	asked := c.peers.storageMembers()
 	votes := make([]stateVote, len(asked))
 	var all sync.WaitGroup
 	for i, member := range asked {
-		all.Go(func() { votes[i] = c.askForVote(member, s.id, isContradictory) })
+		all.Go(func() { votes[i] = c.askForVote(member, s.id) })
 	}
 	all.Wait()
 	return countVotes(s.hash(), votes)
 }
 
-func (c *stateComparer) askForVote(member ring.MemberID, id clusterStateID, isContradictory bool) stateVote {
+func (c *stateComparer) askForVote(member ring.MemberID, id clusterStateID) stateVote {
 	if member == c.id {
 		return c.voteOn(id)
 	}
@@ -126,16 +125,10 @@ func (c *stateComparer) askForVote(member ring.MemberID, id clusterStateID, isCo
 		return stateVote{}
 	}
 	a, err := c.ask(c.ctx, addr, callState, callRequest{VoteOn: &id})
-	if err == nil && a.From == member {
-		return a.Vote
-	}
-	// Releases up to 0.5 answer with the state that they serve, which may be a copy. It counts in
-	// full only if this member is known to have a fault.
-	s, err := state.Decode(a.State)
-	if err != nil || stateIDOf(s) != id {
+	if err != nil || a.From != member {
 		return stateVote{}
 	}
-	return stateVote{Hash: contentHash(s), IsLogged: isContradictory}
+	return a.Vote
 }
 
 // otherAddrs returns the addresses of some other storage members.

@@ -163,14 +163,13 @@ func TestDisputedState(t *testing.T) {
 	})
 }
 
-// TestVotesOfEarlierReleases checks that states which may be copies overrule a member only if its own log
-// contradicts the state that it serves.
-func TestVotesOfEarlierReleases(t *testing.T) {
+// TestOutvotedStateIsReplacedByThatOfTheLog checks which state a member keeps for its next start.
+func TestOutvotedStateIsReplacedByThatOfTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := idleHost(t)
 		theirs := withWrongSeed(h.node.State())
-		for _, addr := range []string{"m1:1", "m2:1", "m3:1"} {
-			h.net.play(addr, leads(theirs))
+		for i, addr := range []string{"m1:1", "m2:1", "m3:1"} {
+			h.net.play(addr, votesFor(byte(i+1), theirs))
 		}
 		h.node.comparer.start()
 		clock.Sleep(t.Context(), time.Second)

@@ -15,8 +15,6 @@ import (
 const (
 	discardedStateFile = datadir.StateFile + ".discarded"
 	damagedStateFile   = datadir.StateFile + ".damaged"
-	// forkMarkFile tells the next start that a fork was the cause of a discard, and so no file was damaged.
-	forkMarkFile = datadir.StateFile + ".forked"
 )
 
 // ErrStateDiscarded is delivered by Node.Failed after the member has discarded a cluster state that
@@ -38,7 +36,7 @@ func (c *stateComparer) discard(keepsState, keepsLog bool) error {
 // findRightState returns a state that a majority confirms and that is no older than the served one, or nil.
 func (c *stateComparer) findRightState() *state.State {
 	isRight := func(s *state.State) bool {
-		return !c.State().NewerThan(s) && c.judge(newHashedState(s), c.contradictsLog()) == stateRight
+		return !c.State().NewerThan(s) && c.judge(newHashedState(s)) == stateRight
 	}
 	if s := c.consensus.logged.Load(); isRight(s) {
 		return s
@@ -80,9 +78,6 @@ func (cs *consensus) discardState(replacement *state.State, keepsLog bool) error
 	cs.isDiscarded.Store(true)
 	event.StateDiscarded.Report(cs.log, "version", cs.State().Version, "keeps_state_file", replacement == nil, "keeps_log", keepsLog)
 	err := cs.stop()
-	if err == nil && cs.isForkLeftToVotes.Load() {
-		err = replaceFile(cs.config.Dir.Path(forkMarkFile), nil)
-	}
 	if err == nil && replacement != nil {
 		err = cs.replaceStateFile(replacement)
 	}
@@ -115,9 +110,8 @@ func (b *nodeBase) replaceStateFile(s *state.State) error {
 
 // reportDiscardedState reports, once, that the member has replaced its state before this start.
 func (b *nodeBase) reportDiscardedState() {
-	b.hasLostFork = os.Remove(b.config.Dir.Path(forkMarkFile)) == nil
 	kept := b.config.Dir.Path(damagedStateFile)
-	if err := os.Rename(b.config.Dir.Path(discardedStateFile), kept); err == nil && !b.hasLostFork {
+	if err := os.Rename(b.config.Dir.Path(discardedStateFile), kept); err == nil {
 		event.FileDamaged.Report(b.log, "error", fmt.Errorf("the cluster state differed from that of the majority, and is kept in %s", kept))
 	}
 }

@@ -116,7 +116,7 @@ func TestOutvotedMemberKeepsItsStateIfAForkMayBeTheCause(t *testing.T) {
 func TestStateOfAnotherVersionIsNoVote(t *testing.T) {
 	h := idleHost(t)
 	h.net.play("m1:1", leads(after(h.node.State(), create("b"))))
-	wantEqual(t, "vote", h.node.comparer.askForVote(memberID(1), stateIDOf(h.node.State()), true), stateVote{})
+	wantEqual(t, "vote", h.node.comparer.askForVote(memberID(1), stateIDOf(h.node.State())), stateVote{})
 }
 
 func TestLongReplayDoesNotHideAContradiction(t *testing.T) {

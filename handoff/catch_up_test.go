@@ -196,30 +196,6 @@ func TestFormerOwnerUnderLoadNeedsNoScan(t *testing.T) {
 	c.wantScans("")
 }
 
-// An owner of an earlier release gets what it has missed from the other owner's log.
-func TestOneKeyLogIsEnough(t *testing.T) {
-	c := crowdedCluster(t)
-	c.miss(100)
-	c.intercept = func(to *host, m replica.Message) replica.Message {
-		if to.name != "B" {
-			return nil
-		}
-		switch m := m.(type) {
-		case replica.BeginExchange:
-			status := to.ask(c.host("A"), false, m).(replica.StatusAnswer)
-			status.HasKeyLog = false
-			return status
-		case replica.Entries:
-			wantSame(t, "keys that the earlier release is asked to list", len(m.Keys), 0)
-		case replica.ChangedKeys, replica.ScanVersions:
-			t.Fatalf("the earlier release is sent %T", m)
-		}
-		return nil
-	}
-	wantSame(t, "sent", c.agree("A", "B"), 100)
-	c.wantScans("")
-}
-
 // Two changes of one key whose bucket's name is corrupt in the log must not pass for changes of another leaf.
 func TestCorruptNameInAKeyLog(t *testing.T) {
 	c := sparseCluster(t, 0)

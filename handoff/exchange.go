@@ -101,9 +101,6 @@ type ExchangeConfig struct {
 	// type's Merkle tree, which all types with the same replica count share.
 	BucketType string
 	Class      int
-	// Whole disables the pruning of contexts, for clusters in which a member does not support it (see
-	// vnode.Installed.Sheds).
-	Whole bool
 	// SecondLook is the pause between comparing the hashes and comparing the keys. It lets writes in
 	// flight reach both sides.
 	SecondLook time.Duration
@@ -394,9 +391,6 @@ func (x *Exchange) findMore(fx *Effects) {
 		x.leaves = x.leaves[n:]
 	case len(x.search.queue) > 0:
 		x.chunk = x.search.nextChunk()
-		if !x.hasKeyLogs() {
-			x.chunk.sendGuessesFirst()
-		}
 	case x.scan.isRunning:
 		x.continueScan(fx)
 	case len(x.indexed) > 0:

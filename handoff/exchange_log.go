@@ -51,13 +51,13 @@ type keyLogSearch struct {
 	keptCount int
 }
 
-// hasKeyLogs reports whether both sides support key log searches and ordered scans.
+// hasKeyLogs reports whether both sides support key log searches and ordered scans. A vnode
+// whose trees are still dense supports neither.
 func (x *Exchange) hasKeyLogs() bool { return x.sides[0].hasKeyLog && x.sides[1].hasKeyLog }
 
 // searchesLogs reports whether the next page of the key logs should be read.
 func (x *Exchange) searchesLogs() bool {
-	hasLog := x.sides[0].hasKeyLog || x.sides[1].hasKeyLog
-	return hasLog && !x.search.isFutile && !x.search.isOver()
+	return x.hasKeyLogs() && !x.search.isFutile && !x.search.isOver()
 }
 
 // isOver reports whether reading further log pages is unlikely to reveal any more differing keys.
@@ -70,10 +70,6 @@ func (x *Exchange) askLogs(fx *Effects) {
 	s := &x.search
 	s.guesses = make(map[uint32][]replica.Key)
 	for i := range x.sides {
-		if !x.sides[i].hasKeyLog {
-			s.isDone[i] = true
-			continue
-		}
 		x.askPaced(i, replica.ChangedKeys{Class: x.classes[0], Known: s.known[i]},
 			s.unchargedBytes, fx, func(m replica.Message) bool {
 				a, ok := m.(replica.ChangedKeysAnswer)
@@ -121,20 +117,6 @@ func (s *keyLogSearch) nextChunk() leafChunk {
 		delete(s.kept, leaf)
 	}
 	return c
-}
-
-// sendGuessesFirst adapts c for a peer on an older release, which can't be asked to list specific
-// keys of a Merkle tree leaf (replica.Entries.Keys). The recently changed keys (c.guesses) are
-// compared and repaired first, and the leaves are listed afterwards.
-func (c *leafChunk) sendGuessesFirst() {
-	c.unproven = make(map[replica.Key]bool)
-	for _, leaf := range c.leaves {
-		for _, k := range c.guesses[leaf] {
-			c.keys = append(c.keys, k)
-			c.unproven[k] = true
-		}
-	}
-	c.guesses = nil
 }
 
 // keep remembers a key that still differs, unless a limit is reached.

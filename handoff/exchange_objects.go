@@ -83,7 +83,7 @@ func (x *Exchange) compareHeads(keys []replica.Key) {
 			x.unexplained[d.Leaf] = true
 			continue
 		}
-		toA, toB := compare(sides[0], sides[1], x.config.Whole || x.classes[0] == x.config.classes().Copies())
+		toA, toB := compare(sides[0], sides[1], x.classes[0] == x.config.classes().Copies())
 		toA = toA && !x.config.Former
 		if (toA || toB) && !awaitRemoval(sides[0], sides[1]) {
 			// Like Verify, don't count keys that are only waiting for tombstone removal.

@@ -270,6 +270,6 @@ func (c *cluster) exchangeConfig(a, b string) handoff.ExchangeConfig {
 	self, peer := c.host(a).id, c.host(b).id
 	return handoff.ExchangeConfig{
 		Partition: part, Self: self, Peer: peer, SelfSlot: slot(self), PeerSlot: slot(peer), Replicas: 3,
-		Leaves: c.leaves, Whole: c.whole, SecondLook: time.Second, Sending: sending,
+		Leaves: c.leaves, SecondLook: time.Second, Sending: sending,
 	}
 }

@@ -35,8 +35,6 @@ type cluster struct {
 	asked     []string       // the types of messages that ops sent
 	// hintBytesMax holds for members that start from now on.
 	hintBytesMax int64
-	// whole says that a member can't leave entries out of contexts.
-	whole bool
 	// answerEntries, if not zero, is the page size of members that start from now on.
 	answerEntries int
 	// inlineBytes, if not 0, is vnode.Config.InlineBytes.
@@ -45,7 +43,7 @@ type cluster struct {
 	leaves uint32
 	// sparse allows sparse Merkle trees to members that start from now on.
 	sparse bool
-	// hidesKeyLogs makes ops compare the vnodes like those of an earlier release.
+	// hidesKeyLogs makes ops compare the vnodes like those with dense trees.
 	hidesKeyLogs bool
 }
 
@@ -142,8 +140,8 @@ func (h *host) start() {
 		config.AnswerEntries, config.AnswerBytes = h.c.answerEntries, 100*h.c.answerEntries
 	}
 	config.HintBytesMax = h.c.hintBytesMax
-	config.Sheds, config.ContextEntries = !h.c.whole, 0 // contexts lose every entry that they can do without
-	config.SparseTrees = h.c.sparse
+	config.ContextEntries = 0 // contexts lose every entry that they can do without
+	config.KeepsDenseTrees = !h.c.sparse
 	h.startedWith = config.Installed
 	h.machine, h.open, h.down = vnode.NewExecutor(config), nil, false
 }

@@ -36,12 +36,11 @@ type Move struct {
 	err        *replica.Error
 }
 
-// MoveConfig says what is moved. Replicas, FirstReplicas, Leaves and Whole are as in ExchangeConfig.
+// MoveConfig says what is moved. Replicas, FirstReplicas and Leaves are as in ExchangeConfig.
 type MoveConfig struct {
 	replica.Move
 	Replicas, FirstReplicas int
 	Leaves                  uint32
-	Whole                   bool
 	Sending                 Sending
 }
 
@@ -210,7 +209,6 @@ func (m *Move) beginExchange(now time.Time, fx *Effects) {
 		Replicas:      m.config.Replicas,
 		FirstReplicas: m.config.FirstReplicas,
 		Leaves:        m.config.Leaves,
-		Whole:         m.config.Whole,
 		Sending:       sending,
 		Rehearsal:     m.stage == MoveCatchingUp,
 	})

@@ -58,7 +58,7 @@ func (c *cluster) arrive(m replica.Move) {
 func (c *cluster) install() {
 	c.t.Helper()
 	for _, h := range c.members {
-		h.step(vnode.Installed{Ring: c.ring, Moves: c.moves, BucketTypes: c.bucketTypes(), HintBytesMax: c.hintBytesMax, SparseTrees: c.sparse})
+		h.step(vnode.Installed{Ring: c.ring, Moves: c.moves, BucketTypes: c.bucketTypes(), HintBytesMax: c.hintBytesMax})
 	}
 }
 

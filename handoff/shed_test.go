@@ -63,31 +63,3 @@ func TestContextsStayShort(t *testing.T) {
 		}
 	}
 }
-
-// As long as a member can't leave entries out of contexts, the others keep all that it keeps: else each comparison
-// with it would find a difference. Here a key is written again after one owner has forgotten that it was deleted.
-func TestContextsStayWholeForOlderMembers(t *testing.T) {
-	c := newCluster(t)
-	c.whole = true
-	for _, h := range c.members {
-		h.restart()
-	}
-	o := c.put("A", "k", "v", nil, "B", "C")
-	deleted := c.delete("B", "k", o.Context, "A", "C")
-	for range 2 {
-		c.round()
-		c.reap("A")
-	}
-	if c.hasRecord("A", "k") {
-		t.Fatal("A remembers the deletion")
-	}
-	c.put("A", "k", "again", nil, "B", "C")
-	for range 2 {
-		c.round()
-	}
-	for _, name := range []string{"A", "B", "C"} {
-		if a, err := c.read(name, "k"); err != nil || !a.Context.Dominates(deleted.Context) {
-			t.Errorf("%s: the context %v lacks some of %v: %v", name, a.Context, deleted.Context, err)
-		}
-	}
-}

@@ -283,23 +283,6 @@ func TestTwoChecksOfASparseTree(t *testing.T) {
 	}
 }
 
-// When an earlier release joins, a vnode writes its entries by itself, so that it never has to say "ask again".
-func TestTreesBecomeDenseForAnEarlierRelease(t *testing.T) {
-	c := sparseCluster(t, 100)
-	a := c.host("A")
-	c.sparse = false
-	c.install()
-	c.put("A", "new", "v", nil)
-	for len(a.open) > 0 {
-		a.sync()
-	}
-	wantSame(t, "entries", a.entries(), 101)
-	a.crash()
-	_, isAnswered := c.kept("A", replica.Sums{Class: 3, Ranges: []replica.LeafRange{{To: c.leaves}}}).(replica.SumsAnswer)
-	wantSame(t, "sums at once after a crash", isAnswered, true)
-	c.wantTreesRight("A")
-}
-
 // Clients write and delete up to the fence, and one key all the time. Neither owner scans.
 func TestMoveUnderLoadNeedsNoScan(t *testing.T) {
 	c := sparseCluster(t, 200)
@@ -331,33 +314,20 @@ func TestMoveUnderLoadNeedsNoScan(t *testing.T) {
 	}
 }
 
-// Trees become sparse with their entries in place, and dense again for an earlier release.
-func TestTreesBecomeSparseAndDense(t *testing.T) {
+// Trees become sparse with their entries in place. They are compared with those that are still dense.
+func TestTreesBecomeSparse(t *testing.T) {
 	c := newCluster(t)
 	c.fill(40)
-	c.allowSparseTrees()
+	c.sparse = true
+	c.host("B").restart()
+	c.host("C").restart()
 	c.overwrite("k0001", "outdates its entry", "B", "C")
 	c.delete("A", "k0002", c.context("A", "k0002"), "B", "C")
 	c.put("A", "new", "v", nil, "B", "C")
 	c.put("A", "missed", "v", nil, "C")
 	wantSame(t, "entries", c.host("B").entries(), 40)
 
-	c.sparse = false
-	c.host("A").vanish(dataKeyOf(key("k0009")))
-	told := make(map[vnode.NoticeKind]int)
-	for _, name := range []string{"A", "B"} {
-		h := c.host(name)
-		h.disk = h.disk.Crash(0)
-		config := vnode.DefaultConfig()
-		config.Self, config.Installed, config.AnswerEntries = h.id, h.startedWith, 2
-		config.Random = func() uint64 { return 1 }
-		wantSame(t, "error", vnode.MakeTreesDense(c.now, config, h.disk, func(n vnode.Notice) { told[n.Kind]++ }), nil)
-		h.crash()
-		c.wantTreesRight(name)
-	}
-	wantSame(t, "entries of B", c.host("B").entries(), 41)
-	wantSame(t, "losses reported", told[vnode.NoticeReadFailed], 1)
-	wantSame(t, "sent", c.round(), 2) // C is still sparse
+	wantSame(t, "sent", c.round(), 1)
 	c.wantAgreed("missed", "v")
 	wantSame(t, "scans of a dense tree", c.host("A").noticed(vnode.NoticeScanned), 0)
 

@@ -41,9 +41,8 @@ type VerifyConfig struct {
 	Types map[string]int
 	// BucketType, if set, limits the comparison to one bucket type.
 	BucketType string
-	// Whole disables the pruning of contexts, like ExchangeConfig.Whole. SecondLook is the pause before
+	// SecondLook is the pause before
 	// differing keys are compared again.
-	Whole      bool
 	SecondLook time.Duration
 	// DifferencesMax is how many differences are listed at most. All of them are counted.
 	DifferencesMax int
@@ -247,7 +246,7 @@ func (v *Verify) agree(copies []Copy, class int) bool {
 			if awaitRemoval(copies[i].Side, copies[j].Side) {
 				continue
 			}
-			toA, toB := compare(copies[i].Side, copies[j].Side, v.config.Whole || class > len(v.config.Owners))
+			toA, toB := compare(copies[i].Side, copies[j].Side, class > len(v.config.Owners))
 			if toA || toB {
 				return false
 			}

@@ -52,7 +52,7 @@ func (c *changesPageRead) confirm(now time.Time, m replica.ChangesAnswer, fx *Ef
 }
 
 // takeDigests handles the digests returned by the given owner, and starts a quorum read of each key
-// whose digest differs. The slice is nil if the owner failed, timed out, or runs an older release.
+// whose digest differs. The slice is nil if the owner failed or timed out.
 func (c *changesPageRead) takeDigests(now time.Time, owner int, digests []uint64, fx *Effects) {
 	f := &c.digestCheck
 	if owner < 0 || owner >= len(f.open) || !f.open[owner] {

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -54,7 +53,7 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 		// There is no value to delete, and W owners know that. These owners also know every write
 		// in the client's context. That matters: a write that they lacked could still arrive as a
 		// hint, and only a tombstone would stop it.
-		p.finish(fx, Result{Context: ClientContext(p.view.clusterState, found.Context, found.Object)})
+		p.finish(fx, Result{Context: ClientContext(found.Context, found.Object)})
 		fx.Finished = true
 		return
 	}
@@ -99,7 +98,7 @@ func (p *Put) checkCondition(now time.Time, o causal.Object) *replica.Error {
 			return err
 		}
 	}
-	hasExpired := o.WithoutTombstones().HasExpired(p.view.timeReached(now)) && !w.IsSweep() && p.view.marksAbsent()
+	hasExpired := o.WithoutTombstones().HasExpired(p.view.timeReached(now)) && !w.IsSweep()
 	if err := CheckCondition(w, o, p.view.shown(o, now), hasExpired); err != nil {
 		return err
 	}
@@ -136,12 +135,4 @@ func CheckCondition(w *replica.Write, o, shown causal.Object, hasExpired bool) *
 		}
 	}
 	return nil
-}
-
-// marksAbsent reports whether all members run a release that flags the context of a "not found"
-// read (causal.Context.Absent). Only then may if_match reject the context of an expired value.
-// Without the flag, a read after the expiry returns the same context, so the client would reread
-// and retry forever.
-func (v *View) marksAbsent() bool {
-	return v.clusterState == nil || v.clusterState.Has(state.CapabilityAbsentContexts)
 }

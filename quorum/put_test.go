@@ -35,20 +35,17 @@ func TestPutPassesEverythingOn(t *testing.T) {
 // Values are left out only by an owner, for a write of one key that does not return them.
 func TestWhenValuesAreOmitted(t *testing.T) {
 	for i, c := range []struct {
-		self       string
-		understood bool
-		w          replica.Write
-		want       bool
+		self string
+		w    replica.Write
+		want bool
 	}{
-		{"a", true, replica.Write{}, true},
-		{"a", true, replica.Write{Return: replica.ReturnHead}, true},
-		{"a", false, replica.Write{}, false},
-		{"d", true, replica.Write{}, false},
-		{"a", true, replica.Write{Return: replica.ReturnBody}, false},
-		{"a", true, replica.Write{Also: make([]replica.Write, 1)}, false},
+		{"a", replica.Write{}, true},
+		{"a", replica.Write{Return: replica.ReturnHead}, true},
+		{"d", replica.Write{}, false},
+		{"a", replica.Write{Return: replica.ReturnBody}, false},
+		{"a", replica.Write{Also: make([]replica.Write, 1)}, false},
 	} {
 		v := viewAt(c.self, "")
-		v.OmitValues = c.understood
 		wantSame(t, fmt.Sprint("case ", i), drive(t, quorum.NewPut(v, c.w)).sent(c.self).(replica.Coordinate).MayOmitValues, c.want)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/format/scanpage"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -57,9 +56,6 @@ type scanRequest struct {
 // Result.Parts. The view must come from NewView, for any of these partitions. The op asks no
 // fallbacks, and fails if any partition misses its quorum.
 func NewScan(v View, ask replica.MemberScan) Op {
-	if !v.clusterState.Has(state.CapabilityMemberScans) {
-		return NewScanByPartition(v, ask)
-	}
 	r := &scanRead{
 		ask:        ask,
 		partitions: make([]scanQuorum, v.clusterState.Ring.Partitions()),
@@ -274,4 +270,10 @@ func (r *scanRead) failForMove(id ring.PartitionID) Effects {
 		fx.failedView = &v
 	}
 	return fx
+}
+
+// ofPartition returns the view of the same read for another partition, without fallbacks.
+func (v *View) ofPartition(id ring.PartitionID, typeName string) (View, error) {
+	t, _ := v.clusterState.BucketType(typeName)
+	return v.rebuilt(v.clusterState, t, id, nil)
 }

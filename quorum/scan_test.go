@@ -14,10 +14,6 @@ import (
 // beginScan begins a scan of the partitions 5 and 6 at a. In the next ring, d has the slots of c.
 func beginScan(t *testing.T) *driver {
 	v := viewFrom(t, "a", peers{down: "cd"}, func(c *quorum.ViewConfig) {
-		for id, m := range c.Agreed.Members {
-			m.WireVersion = 10
-			c.Agreed.Members[id] = m
-		}
 		c.Latest = func() *state.State { return ownedBy(t, "a", "b", "d") }
 	}, replica.Options{})
 	ask := replica.MemberScan{Range: replica.Range{Type: testKey.Type, Limit: 9}, Partitions: []ring.PartitionID{5, 6}}

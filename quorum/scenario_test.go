@@ -23,7 +23,7 @@ import (
 //
 //	object NAME context=(a1,b2) [live=(b2)]   an object, by its dots
 //	get|put|delete|write|forward|list [self=a] [down=(c)] [silent=(b)] [fallbacks=(d,e)] [strict]
-//	    [sloppy-after=MS] [at-most-once|once|resent] [siblings-max=N] [handed] [lean] [r= w= pr= pw= dw=] ...
+//	    [sloppy-after=MS] [at-most-once|once|resent] [siblings-max=N] [handed] [r= w= pr= pw= dw=] ...
 //	answer #SEQ KIND [OBJECT] [seen=(a1,b2)]    what a member says
 //	lost #SEQ [sent|queue-full]      no answer will come
 //	tick MS [hedge]                  the clock moves to MS after the beginning
@@ -170,8 +170,6 @@ func (s *scenario) begin(t *testing.T, d *datadriven.TestData) string {
 			w.Once = true
 		case "resent":
 			w.Once, w.Resent = true, true
-		case "lean":
-			v.OmitValues = true
 		case "handed":
 			w.HandedOver = true
 		case "siblings-max":

@@ -368,7 +368,6 @@ func TestWriteCampaignsIfItsOfferFails(t *testing.T) {
 	}
 }
 
-// An offer is not sent to a member of an older release.
 func TestOfferThatWasNotSentLeavesNoDoubt(t *testing.T) {
 	d := offering(t, "")
 	d.step(replica.Lost{Seq: d.open[0].Seq})
@@ -380,7 +379,6 @@ func TestOfferThatWasNotSentLeavesNoDoubt(t *testing.T) {
 	}
 }
 
-// A member of an older release promises without closing.
 func TestSharedTermNeedsAnOwnerThatHasClosed(t *testing.T) {
 	for _, hasClosed := range []bool{false, true} {
 		d := strictPut(t, strictView("a", ""))

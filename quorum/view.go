@@ -68,9 +68,6 @@ type View struct {
 	// ReadBytesMax limits the total size of the values that a read fetches; zero is no limit. The
 	// read of a larger key ends with Result.Unread.
 	ReadBytesMax int
-	// OmitValues is true if an object sent to an owner may omit the values that the owner already has.
-	// It is set if all owners that are up understand such objects.
-	OmitValues bool
 	// SiblingsMax limits the number of a key's siblings, and ObjectBytesMax the total size of their
 	// values (see replica.Coordinate). ValueBytesMax limits each value.
 	SiblingsMax, ObjectBytesMax, ValueBytesMax int
@@ -143,9 +140,6 @@ type ViewConfig struct {
 type Peers interface {
 	// Up reports whether a member can be reached, as far as is known.
 	Up(id ring.MemberID) bool
-	// TakesOmittedValues reports whether member id accepts replicated objects that omit the values it
-	// already stores.
-	TakesOmittedValues(id ring.MemberID) bool
 	// Latency returns how long recent answers of a member took: the mean of all, and the 95th percentile of
 	// reads. Zero is unknown.
 	Latency(now time.Time, id ring.MemberID) (mean, p95 time.Duration)
@@ -198,7 +192,6 @@ func NewView(c ViewConfig, o replica.Options) (View, error) {
 		SiblingsMax:    settings.SiblingsMax,
 		ObjectBytesMax: settings.ObjectBytesMax,
 		ValueBytesMax:  settings.ValueBytesMax,
-		OmitValues:     true,
 		clusterState:   c.Agreed,
 		latest:         c.Latest,
 		peers:          c.Peers,
@@ -215,7 +208,6 @@ func NewView(c ViewConfig, o replica.Options) (View, error) {
 		}
 		mean, p95 := c.Peers.Latency(c.Now, id)
 		v.Owners[i] = Candidate{ID: id, Up: c.Peers.Up(id), Latency: mean}
-		v.OmitValues = v.OmitValues && (!v.Owners[i].Up || c.Peers.TakesOmittedValues(id))
 		if p95 > 0 {
 			p95s = append(p95s, p95)
 		}

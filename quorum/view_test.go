@@ -13,15 +13,14 @@ import (
 
 // peers are members that are all up, but for those in down.
 type peers struct {
-	down, old string // those in old need objects with all values
-	p95       time.Duration
-	slow      string // their reads take an hour
+	down string
+	p95  time.Duration
+	slow string // their reads take an hour
 }
 
 func has(names string, id ring.MemberID) bool { return slices.Contains([]byte(names), id[15]) }
 
-func (p peers) Up(id ring.MemberID) bool                 { return !has(p.down, id) }
-func (p peers) TakesOmittedValues(id ring.MemberID) bool { return !has(p.old, id) }
+func (p peers) Up(id ring.MemberID) bool { return !has(p.down, id) }
 func (p peers) Latency(_ time.Time, id ring.MemberID) (mean, p95 time.Duration) {
 	if has(p.slow, id) {
 		return time.Hour, time.Hour
@@ -136,18 +135,6 @@ func TestViewDeadline(t *testing.T) {
 	} {
 		if v := viewFrom(t, "a", peers{}, c.change, replica.Options{Timeout: c.timeout}); !v.Deadline.Equal(c.want) {
 			t.Errorf("timeout %v: deadline %v, want %v", c.timeout, v.Deadline, c.want)
-		}
-	}
-}
-
-// TestViewOmitsValues: only an owner that would be sent an object has to understand one without values.
-func TestViewOmitsValues(t *testing.T) {
-	for _, c := range []struct {
-		peers peers
-		want  bool
-	}{{peers{}, true}, {peers{old: "b"}, false}, {peers{old: "b", down: "b"}, true}, {peers{old: "ad"}, true}} {
-		if v := viewFrom(t, "a", c.peers, nil, replica.Options{}); v.OmitValues != c.want {
-			t.Errorf("%+v: %v", c.peers, v.OmitValues)
 		}
 	}
 }

@@ -40,8 +40,8 @@ type StatusAnswer struct {
 	// Imported covers the writes of other sites that the vnode has durably stored.
 	Imported Imports
 
-	// HasKeyLog is true if the vnode keeps a log of changed keys, and so supports ChangedKeys,
-	// ScanVersions and Entries.Keys. The fields below are set only in that case.
+	// HasKeyLog is true once the vnode's trees are sparse. It then keeps a log of changed keys, and supports
+	// ChangedKeys, ScanVersions and Entries.Keys. The fields below are set only in that case.
 	HasKeyLog bool
 	// Keys is the number of keys in each Merkle tree, by class (keys with the same n). The counts may
 	// be too low if an early release wrote the store.

@@ -50,10 +50,10 @@ type Changes struct {
 	// name followed by BucketType.Separator.
 	Collection string
 	// WithObjects asks for ChangesAnswer.Objects. BytesMax, if not 0, ends the list once the values
-	// of its keys have more bytes. Earlier releases ignore both.
+	// of its keys have more bytes.
 	WithObjects bool
 	BytesMax    int
-	// KeysMax, if not 0, limits the list to fewer keys than ChangesKeysMax. Releases before 0.8 ignore it.
+	// KeysMax, if not 0, limits the list to fewer keys than ChangesKeysMax.
 	KeysMax int
 }
 

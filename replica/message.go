@@ -45,8 +45,7 @@ type Envelope struct {
 
 	// Trace is the W3C traceparent of a forwarded write that is being traced. It is empty otherwise.
 	Trace string
-	// Spent is the timing breakdown of the request, set in a vnode's answer. Older releases leave it
-	// zero.
+	// Spent is the timing breakdown of the request, set in a vnode's answer.
 	Spent Spent
 }
 

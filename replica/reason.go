@@ -3,15 +3,12 @@ package replica
 import (
 	"errors"
 	"slices"
-	"strings"
 )
 
 // Reason is a cause of failure that code acts on, where the [Kind] is not precise enough.
 type Reason uint8
 
-// The values of Reason. Releases up to 0.4 don't send ReasonStarting or the reasons after it, and
-// releases up to 0.6 don't send ReasonNoLeader or those after it. Their members and clients
-// recognise such errors by a phrase, which the text therefore has to keep.
+// The values of Reason.
 const (
 	ReasonNone            Reason = iota // the kind says all that code needs to know
 	ReasonTooLarge                      // a key has more bytes than one answer can carry
@@ -123,26 +120,11 @@ func AsError(err error) *Error {
 // ReasonOf returns the reason of err. It is ReasonNone if err wraps no Error.
 func ReasonOf(err error) Reason {
 	e, _ := errors.AsType[*Error](err)
-	if e == nil {
+	if e == nil || e.Field == "" {
 		return ReasonNone
-	}
-	if e.Field == "" {
-		return legacyReasonOf(e)
 	}
 	if i := slices.IndexFunc(reasonEncodings[:], func(f reasonEncoding) bool { return f.field == e.Field }); i >= 0 {
 		return Reason(i)
-	}
-	return ReasonNone
-}
-
-// legacyReasonOf infers the reason of an earlier release's error from its kind and text. It knows
-// only the reasons that a member has to recognise in such an error.
-func legacyReasonOf(e *Error) Reason {
-	switch {
-	case e.Kind == KindPrecondition && strings.HasPrefix(e.Message, "the name "): // up to 0.4
-		return ReasonNameTaken
-	case e.Kind == KindUnavailable && strings.HasPrefix(e.Message, "the members have no leader: "): // up to 0.6
-		return ReasonNoLeader
 	}
 	return ReasonNone
 }

@@ -60,16 +60,3 @@ func TestReasonsKeepTheirForm(t *testing.T) {
 		}
 	}
 }
-
-func TestReasonOfErrorFromEarlierRelease(t *testing.T) {
-	sent := map[Reason]*Error{
-		ReasonNameTaken: Errorf(KindPrecondition, `the name "a" belongs to member 1`),
-		ReasonNoLeader:  Errorf(KindUnavailable, "the members have no leader: a majority of them has to be up for changes to the cluster"),
-		ReasonNone:      Errorf(KindInternal, "the name of the store is wrong"),
-	}
-	for want, err := range sent {
-		if got := ReasonOf(err); got != want {
-			t.Errorf("%q has reason %d, want %d", err, got, want)
-		}
-	}
-}

@@ -45,19 +45,17 @@ func TestSumsAddUpToTheRoot(t *testing.T) {
 func TestContextsAreShortened(t *testing.T) {
 	for _, c := range []struct {
 		name, key   string
-		sheds       bool
 		limit, want int
 		with        []ring.MemberID
 	}{
-		{"all owners have seen it", "k", true, 1, 1, []ring.MemberID{other, third}},
-		{"one owner has not", "k", true, 1, 3, []ring.MemberID{other}},
-		{"that owner does not hold the key", "pair/k", true, 1, 1, []ring.MemberID{other}},
-		{"short enough", "k", true, 3, 3, []ring.MemberID{other, third}},
-		{"not all members can", "k", false, 1, 3, []ring.MemberID{other, third}},
-		{"n=all", "all/k", true, 1, 3, []ring.MemberID{other, third}},
+		{"all owners have seen it", "k", 1, 1, []ring.MemberID{other, third}},
+		{"one owner has not", "k", 1, 3, []ring.MemberID{other}},
+		{"that owner does not hold the key", "pair/k", 1, 1, []ring.MemberID{other}},
+		{"short enough", "k", 3, 3, []ring.MemberID{other, third}},
+		{"n=all", "all/k", 1, 3, []ring.MemberID{other, third}},
 	} {
 		b := newOwner(t)
-		b.config.Sheds, b.config.ContextEntries = c.sheds, c.limit
+		b.config.ContextEntries = c.limit
 		b.addType("all", 4)
 		b.crash()
 		b.do(replicated(c.key, "v", foreign(2), foreign(1)))

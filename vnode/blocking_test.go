@@ -27,9 +27,8 @@ func newOwnerOfAll(t *testing.T) *bench {
 	b := newFilled(t).withIndex()
 	b.config.BucketTypes["strict"] = replica.NewStrictBucketType("strict", 3)
 	b.config.BucketTypes["default"] = replica.BucketType{N: 3, Feed: replica.Feed{ID: 7, Retention: retention}, Sharing: replica.Sharing{ID: 1, Seed: 1}}
-	b.config.SparseTrees = true
 	b.addType("old", 3)
-	b.install()
+	b.withSparseTrees()
 	b.lead(proposal(largeValue))
 	for _, key := range []string{"old/k", "people/k", "logged"} {
 		b.do(set(key, largeValue))

@@ -38,16 +38,6 @@ type Installed struct {
 	// ClosedTypes has the bucket types that are checked for keys before their deletion. The vnodes only
 	// list them.
 	ClosedTypes map[string]uint64
-	// Sheds is true if all members understand pruned causal contexts (see causal.Shed).
-	Sheds bool
-	// SparseTrees allows the vnodes to omit per-key entries from their Merkle trees. An older release
-	// that needs those entries would lose data on such a store. So the caller must have durably ensured
-	// that no such release starts on the store before [MakeTreesDense] has run. If SparseTrees is
-	// false, each vnode writes the missing entries once it gets a request.
-	SparseTrees bool
-	// MemberIndexes is true if all members query the member-wide indexes. Otherwise each partition also
-	// keeps a copy of its entries in the secondary indexes.
-	MemberIndexes bool
 	// HintBytesMax bounds the hints that this executor keeps, together with Config.OtherHintBytes.
 	HintBytesMax int64
 	// OnceWindow is how long the ids of exactly-once requests are remembered. OnceIDsMax limits their

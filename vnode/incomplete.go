@@ -272,8 +272,6 @@ func Lose(
 	} else if slot == unknownStatus {
 		b.Set(records.PartitionKey(id, slotLostRecord), []byte{records.Version})
 	}
-	if clusterState.SparseTrees {
-		tree.MarkDoubted(b, id)
-	}
+	tree.MarkDoubted(b, id)
 	return hints.Recount(b, left, id, clusterState.Ring)
 }

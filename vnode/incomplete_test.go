@@ -159,7 +159,6 @@ func completeAndNot(t *testing.T, test func(b *bench, lose func(), isComplete bo
 
 func TestIncompleteVnodeShortensNoContext(t *testing.T) {
 	completeAndNot(t, func(b *bench, lose func(), isComplete bool) {
-		b.config.Sheds = true
 		b.config.ContextEntries = 1
 		b.crash()
 		lose()

@@ -53,7 +53,6 @@ func TestDroppedObjectsLeaveNeitherEntriesNorAnIndexStatus(t *testing.T) {
 
 func TestEntriesOfAnUnbuiltIndexAreSweptAfterACrash(t *testing.T) {
 	b := newOwner(t)
-	b.config.MemberIndexes = true
 	setOrdered := func(isOrdered bool) {
 		b.config.BucketTypes["people"] = replica.BucketType{N: 2, Ordered: isOrdered}
 		b.install()

@@ -102,8 +102,7 @@ func (x *Executor) newLoadDryRun(id ring.PartitionID) *loadDryRun {
 // These determine which records Executor.load reads.
 func (d *loadDryRun) hasSchemaOf(v *view.View) bool {
 	was := &d.executor.view
-	return was.ClassesStored() == v.ClassesStored() && was.MemberIndexes == v.MemberIndexes &&
-		reflect.DeepEqual(was.Types, v.Types)
+	return was.ClassesStored() == v.ClassesStored() && reflect.DeepEqual(was.Types, v.Types)
 }
 
 func (d *loadDryRun) run(engine storage.Reader) []storage.Table {

@@ -14,8 +14,17 @@ import (
 func (b *bench) lose() {
 	b.tamper(func(changes *storage.Batch) {
 		b.equal("Lose", vnode.Lose(changes, b.disk, partition, self, b.config.Installed), nil)
+		b.keepDense(changes)
 	})
 	b.crash()
+}
+
+// keepDense removes the records by which a loss makes dense trees sparse. Release 0.2 wrote none.
+func (b *bench) keepDense(changes *storage.Batch) {
+	if b.config.KeepsDenseTrees {
+		changes.Delete(metaKey("sparse"))
+		changes.Delete(metaKey("roots"))
+	}
 }
 
 // TestIncompleteVnode checks what a vnode refuses after a loss, and both ways in which it becomes complete.

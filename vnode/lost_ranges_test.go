@@ -17,6 +17,7 @@ func fromKToM() storage.Range {
 func (b *bench) loseRanges(lost ...storage.Range) {
 	b.tamper(func(changes *storage.Batch) {
 		b.equal("LoseRanges", vnode.LoseRanges(changes, b.disk, partition, self, b.config.Installed, lost), nil)
+		b.keepDense(changes)
 	})
 	b.crash()
 }

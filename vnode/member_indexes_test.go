@@ -16,11 +16,10 @@ var (
 	cityQuery = replica.Range{Type: "people", Bucket: "b", Index: "city", BytesMax: 1 << 20}
 )
 
-// newOrderedOwner returns an owner in an upgraded cluster. Its type "people" has n=2, is ordered, and
+// newOrderedOwner returns an owner. Its type "people" has n=2, is ordered, and
 // has the index "city" and the keys a and b.
 func newOrderedOwner(t *testing.T) *bench {
 	b := newOwner(t)
-	b.config.MemberIndexes = true
 	b.config.BucketTypes["people"] = replica.BucketType{N: 2, Ordered: true, Indexes: "city"}
 	b.install()
 	b.do(set("people/a", `{"city":"Bern"}`))
@@ -150,22 +149,28 @@ func TestHarmedMemberIndexesAreBuiltAnew(t *testing.T) {
 	}
 }
 
-// Queries are answered at every stage of an upgrade and of another member's downgrade.
+// Releases 0.3 to 0.5 stored only local copies, which a separator brings about here. Queries are answered
+// at every stage of a conversion.
 func TestIndexesAreConverted(t *testing.T) {
 	const keys = 20
 	b := newOwner(t).withIndex()
+	setSeparator := func(separator string) {
+		people := b.config.BucketTypes["people"]
+		people.Separator = separator
+		b.config.BucketTypes["people"] = people
+	}
 	for i := range keys {
 		b.do(set(fmt.Sprint("people/", i), `{"city":"Bern"}`))
 	}
 	all := b.matches()
 	b.tamper(func(changes *storage.Batch) { vnode.LoseIndexes(changes, []storage.Range{storage.AllRange()}) })
-	b.config.MemberIndexes = true
+	setSeparator("")
 	b.crash()
 	b.equal("matches before the conversion", b.matches(), all)
 	b.equal("member-wide entries", b.settleIndexes(), keys)
 	b.equal("local entries", b.localEntries(), 0)
 
-	b.config.MemberIndexes = false
+	setSeparator("/")
 	b.install()
 	page := b.do(cityQuery).(replica.PartsAnswer)
 	b.equal("a page without a local copy", []any{page.Names, page.Done}, []any{all[:8], false})

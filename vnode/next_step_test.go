@@ -44,6 +44,7 @@ func (b *bench) tagged(prefix string) (items []replica.Item) {
 func (b *bench) indexTags() {
 	t := b.config.BucketTypes["default"]
 	t.Indexes = "tags"
+	t.Separator = "/" // for the local copy, whose entries the tests count
 	b.config.BucketTypes["default"] = t
 	b.install()
 }
@@ -153,7 +154,7 @@ func TestManyIndexEntriesTakeSeveralSteps(t *testing.T) {
 	})
 	t.Run("a drop", func(t *testing.T) {
 		b := owner.copied(t)
-		b.config.BucketTypes = map[string]replica.BucketType{"default": {N: 3, Indexes: "tags"}}
+		b.config.BucketTypes = map[string]replica.BucketType{"default": {N: 3, Indexes: "tags", Separator: "/"}}
 		b.crash()
 		before := b.termEntries()
 		for m := (replica.DropBucket{From: stored[0].Key, Cut: covering(last)}); m.From.Key != ""; {

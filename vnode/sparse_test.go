@@ -11,7 +11,7 @@ import (
 
 // withSparseTrees restarts the bench with sparse Merkle trees.
 func (b *bench) withSparseTrees() *bench {
-	b.config.SparseTrees = true
+	b.config.KeepsDenseTrees = false
 	b.restart()
 	return b
 }

@@ -10,7 +10,7 @@ import (
 
 // withIndex gives the bench the bucket type "people", with the index "city".
 func (b *bench) withIndex() *bench {
-	b.config.BucketTypes["people"] = replica.BucketType{N: 3, Indexes: "city"}
+	b.config.BucketTypes["people"] = replica.BucketType{N: 3, Indexes: "city", Separator: "/"} // with a local copy
 	b.restart()
 	return b
 }

@@ -142,7 +142,6 @@ func (m *Machine) compare(c Compare) {
 		Leaves:        m.leaves(),
 		BucketType:    c.BucketType,
 		Class:         replica.ClassesOf(clusterState.Ring).Of(clusterState.BucketTypes[c.BucketType]),
-		Whole:         !clusterState.Has(state.CapabilityShed),
 		SecondLook:    secondLook,
 		Sending:       m.config.Sending,
 	})

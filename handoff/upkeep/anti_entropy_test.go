@@ -112,7 +112,6 @@ func TestScheduleFollowsTheCluster(t *testing.T) {
 // is refused meanwhile.
 func TestComparisonOnRequest(t *testing.T) {
 	h := newQuiet(t, selfOwns)
-	h.setShed(true)
 	h.addType(replica.NewBucketTypeEverywhere("all", 3))
 	h.pass(tick)
 	var ends []any

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -137,7 +136,6 @@ func (m *Machine) giveTo(
 		Replicas:      m.ring().Replicas(),
 		FirstReplicas: m.ring().FirstReplicas(),
 		Leaves:        m.leaves(),
-		Whole:         !m.clusterState().Has(state.CapabilityShed),
 		Sending:       m.config.Sending,
 	})
 	// This anti-entropy session does not count toward the limit of transfers, because the data may exist nowhere else.

@@ -231,18 +231,6 @@ func (h *harness) setLeaving(id ring.MemberID) {
 	})
 }
 
-// setShed gives all members the capability to shorten contexts, if shed is set.
-func (h *harness) setShed(shed bool) {
-	h.change(func(s *state.State) {
-		for id, m := range s.Members {
-			if shed {
-				m.Capabilities = state.Capabilities(state.CapabilityShed)
-			}
-			s.Members[id] = m
-		}
-	})
-}
-
 // arrive gives a slot to a new owner, by the move with the given number.
 func (h *harness) arrive(p ring.PartitionID, slot int, owner ring.MemberID, number uint64) {
 	h.change(func(s *state.State) {

@@ -29,8 +29,6 @@ type indexBuildState struct {
 type typeIndexes struct {
 	secondary replica.Indexes
 	isOrdered bool
-	// areMemberWide is vnode.Installed.MemberIndexes.
-	areMemberWide bool
 }
 
 // indexSweepState tracks the removal of unused entries from the member-wide indexes.
@@ -98,7 +96,7 @@ func (x *indexBuildState) follow(clusterState *state.State) bool {
 	x.indexes = make(map[string]typeIndexes)
 	for name, t := range clusterState.BucketTypes {
 		if t.Indexes != "" || t.Ordered {
-			x.indexes[name] = typeIndexes{t.Indexes, t.Ordered, clusterState.Has(state.CapabilityOrdered)}
+			x.indexes[name] = typeIndexes{t.Indexes, t.Ordered}
 		}
 	}
 	return !maps.Equal(before, x.indexes)

@@ -148,7 +148,7 @@ func TestRefillsArePaced(t *testing.T) {
 	h.pass(3 * pace.Refill)
 	all := taken[*handoff.Exchange](h)
 	h.want("failed comparisons", len(all), 3)
-	h.wantExchange(all[0], handoff.ExchangeConfig{Partition: 6, Peer: memberB, SelfSlot: 2, PeerSlot: 1, Whole: true})
+	h.wantExchange(all[0], handoff.ExchangeConfig{Partition: 6, Peer: memberB, SelfSlot: 2, PeerSlot: 1})
 	h.err = nil
 	h.pass(2 * pace.Stuck)
 	h.want("successful comparisons", len(taken[Transfer](h)), 2)

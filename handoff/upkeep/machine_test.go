@@ -141,10 +141,9 @@ func TestHeardUpToWaitsForWhatIsSent(t *testing.T) {
 // The vnodes get every part of the cluster state that they need.
 func TestInstalled(t *testing.T) {
 	h := newQuiet(t, selfOwns)
-	if got := ForVnodes(h.look.State, self); got.Sheds || got.Leaving {
-		t.Errorf("a member of the first release that stays: %+v", got)
+	if got := ForVnodes(h.look.State, self); got.Leaving {
+		t.Errorf("a member that stays: %+v", got)
 	}
-	h.setShed(true)
 	h.setLeaving(self)
 	h.addType(replica.NewBucketTypeEverywhere("all", 3))
 	h.addType(replica.BucketType{Name: "counters", N: 2, Data: replica.DataType{Kind: crdt.Counter}})
@@ -154,7 +153,7 @@ func TestInstalled(t *testing.T) {
 	s := h.look.State
 	s.Settings = state.Settings{HintBytesMax: 1, OnceWindow: 2, OnceIDsMax: 3, OnceRecordsMax: 4}
 	h.want("installed", ForVnodes(s, self), vnode.Installed{
-		Ring: s.Ring, Moves: map[ring.PartitionID]replica.Move{3: s.Moves[0], 4: s.Moves[2]}, Leaving: true, Sheds: true,
+		Ring: s.Ring, Moves: map[ring.PartitionID]replica.Move{3: s.Moves[0], 4: s.Moves[2]}, Leaving: true,
 		BucketTypes: s.BucketTypes, HintBytesMax: 1, OnceWindow: 2, OnceIDsMax: 3, OnceRecordsMax: 4,
 	})
 }

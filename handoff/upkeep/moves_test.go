@@ -49,48 +49,45 @@ func (h *harness) finishes() (all [][]uint64) {
 
 // The old owner tries a move until it succeeds, and only then proposes its end, until the cluster state has that.
 func TestMoveIsProposedOnceItsDataHasArrived(t *testing.T) {
-	for _, shed := range []bool{false, true} {
-		h := newQuiet(t, selfOwns)
-		h.setShed(shed)
-		move := replica.Move{Number: 4, Partition: 3, From: self, To: memberC}
+	h := newQuiet(t, selfOwns)
+	move := replica.Move{Number: 4, Partition: 3, From: self, To: memberC}
+	h.setMoves(move)
+	h.down[memberC] = true
+	h.pass(3 * time.Second)
+	h.want("attempts while the new owner is down", len(taken[Transfer](h)), 0)
+
+	h.down[memberC], h.err = false, errFailed
+	h.pass(3 * time.Second)
+	h.want("failed attempts in three seconds", len(taken[Transfer](h)), 3)
+
+	h.hold, h.err = is[Transfer], nil
+	h.pass(3 * time.Second)
+	h.setMoves(move)
+	h.pass(3 * time.Second)
+	running := taken[Transfer](h)
+	h.want("attempts at a time", len(running), 1)
+	h.want("the partition", running[0].Partition, 3)
+	h.want("the move", configOf[handoff.MoveConfig](running[0].Op), configOf[handoff.MoveConfig](handoff.NewMove(handoff.MoveConfig{
+		Move: move, Replicas: 3, FirstReplicas: 3, Leaves: replica.Leaves(partitionsInTests), Sending: h.machine.config.Sending,
+	})))
+	h.want("proposals before the data has arrived", h.finishes(), "[]")
+
+	h.release()
+	for _, h.err = range []error{errFailed, nil, nil} {
+		h.hold = is[Propose]
 		h.setMoves(move)
-		h.down[memberC] = true
 		h.pass(3 * time.Second)
-		h.want("attempts while the new owner is down", len(taken[Transfer](h)), 0)
-
-		h.down[memberC], h.err = false, errFailed
-		h.pass(3 * time.Second)
-		h.want("failed attempts in three seconds", len(taken[Transfer](h)), 3)
-
-		h.hold, h.err = is[Transfer], nil
-		h.pass(3 * time.Second)
-		h.setMoves(move)
-		h.pass(3 * time.Second)
-		running := taken[Transfer](h)
-		h.want("attempts at a time", len(running), 1)
-		h.want("the partition", running[0].Partition, 3)
-		h.want("the move", configOf[handoff.MoveConfig](running[0].Op), configOf[handoff.MoveConfig](handoff.NewMove(handoff.MoveConfig{
-			Move: move, Replicas: 3, FirstReplicas: 3, Leaves: replica.Leaves(partitionsInTests), Whole: !shed, Sending: h.machine.config.Sending,
-		})))
-		h.want("proposals before the data has arrived", h.finishes(), "[]")
-
+		h.want("proposals", h.finishes(), "[[4]]")
 		h.release()
-		for _, h.err = range []error{errFailed, nil, nil} {
-			h.hold = is[Propose]
-			h.setMoves(move)
-			h.pass(3 * time.Second)
-			h.want("proposals", h.finishes(), "[[4]]")
-			h.release()
-		}
-		h.want("attempts after the success", len(taken[Transfer](h)), 0)
-
-		h.setMoves()
-		h.pass(time.Second)
-		h.setMoves(move) // a recovered log may use the number again
-		h.err = errFailed
-		h.pass(time.Second)
-		h.want("proposals for another move with the same number", h.finishes(), "[]")
 	}
+	h.want("attempts after the success", len(taken[Transfer](h)), 0)
+
+	h.setMoves()
+	h.pass(time.Second)
+	h.setMoves(move) // a recovered log may use the number again
+	h.err = errFailed
+	h.pass(time.Second)
+	h.want("proposals for another move with the same number", h.finishes(), "[]")
 }
 
 // A member works only on its own moves, and only on the first move of each partition.

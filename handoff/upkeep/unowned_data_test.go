@@ -151,19 +151,16 @@ func (h *harness) answerStatus(p ring.PartitionID, ids ...ring.MemberID) {
 
 // After a move, the former owner is compared with every owner, and then drops its data.
 func TestFormerOwnerIsComparedWithEachOwner(t *testing.T) {
-	for _, shed := range []bool{false, true} {
-		h := newQuiet(t, othersOwn)
-		h.setShed(shed)
-		h.arrive(5, 1, memberB, 7)
-		h.leaveBehind(5, 7)
-		h.pass(3 * time.Second)
-		exchanges := taken[*handoff.Exchange](h)
-		h.want("exchanges", len(exchanges), 3)
-		for slot, x := range exchanges {
-			h.wantExchange(x, handoff.ExchangeConfig{Partition: 5, Peer: othersOwn(5)[slot], SelfSlot: 1, PeerSlot: slot, Former: true, Whole: !shed})
-		}
-		h.want("drops", taken[replica.DropLeftovers](h), "[{Fence:7}]")
+	h := newQuiet(t, othersOwn)
+	h.arrive(5, 1, memberB, 7)
+	h.leaveBehind(5, 7)
+	h.pass(3 * time.Second)
+	exchanges := taken[*handoff.Exchange](h)
+	h.want("exchanges", len(exchanges), 3)
+	for slot, x := range exchanges {
+		h.wantExchange(x, handoff.ExchangeConfig{Partition: 5, Peer: othersOwn(5)[slot], SelfSlot: 1, PeerSlot: slot, Former: true})
 	}
+	h.want("drops", taken[replica.DropLeftovers](h), "[{Fence:7}]")
 }
 
 // In each of these situations the former owner keeps its data, and goes on trying.

@@ -53,8 +53,8 @@ type pingState struct {
 	// outstandingSince is when the oldest outstanding ping was sent, or zero if no ping is outstanding.
 	outstandingSince time.Time
 
-	// These describe the outcome of the latest ping. A ping counts as lost if the member is down, is
-	// not serving, or runs a release without pings.
+	// These describe the outcome of the latest ping. A ping counts as lost if the member is down, or
+	// is not serving.
 	isLost, isAnswered bool
 	askedAt            time.Time // the value of sentAt when the outcome arrived
 	roundTrip          time.Duration

@@ -21,6 +21,9 @@ var _ cluster.Transport = clusterTransport{}
 // Call implements cluster.Transport.
 func (t clusterTransport) Call(ctx context.Context, addr, kind string, body []byte) ([]byte, error) {
 	out, err := t.Transport.Call(ctx, addr, kind, body)
+	if errors.Is(err, peer.ErrOldRelease) {
+		return nil, cluster.OldReleaseError(addr)
+	}
 	if errors.Is(err, peer.ErrRefused) {
 		return nil, replica.ReasonOtherCluster.Errorf("%v", err)
 	}

@@ -1,27 +1,56 @@
 package member
 
 import (
+	"context"
+	"errors"
+	"net"
+	"sync/atomic"
 	"testing"
 
 	"github.com/ringd/ringd/api"
-	"github.com/ringd/ringd/internal/peer/wire"
+	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
+// grpcOnlyConn passes only gRPC, like a proxy for HTTP/2.
+type grpcOnlyConn struct {
+	net.Conn
+	hasBegun bool
+}
+
+func (c *grpcOnlyConn) Write(b []byte) (int, error) {
+	if !c.hasBegun && b[0] == peer.DirectFirstByte {
+		return 0, errors.New("the connection is not of HTTP/2")
+	}
+	c.hasBegun = true
+	return c.Conn.Write(b)
+}
+
 func TestStatusTellsTheWays(t *testing.T) {
 	t.Parallel()
-	m := startMemberWith(t, "a", func(c *Config) { c.BlockingSyncs = true })
+	var hasProxy atomic.Bool
+	m := startMemberWith(t, "a", func(c *Config) {
+		c.BlockingSyncs = true
+		c.DialMember = func(ctx context.Context, addr string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+			if err != nil || !hasProxy.Load() {
+				return conn, err
+			}
+			return &grpcOnlyConn{Conn: conn}, nil
+		}
+	})
 	equal(t, "syncs", m.Self().IO.Syncs, api.Way{Name: "blocking", Reason: "the configuration asks for it"})
 	equal(t, "transport without other members", m.Self().IO.Transport, api.Way{})
 	for _, c := range []struct {
-		name    string
-		wireMax int
-		want    api.Way
+		name     string
+		hasProxy bool
+		want     api.Way
 	}{
-		{"b", wire.VersionMax, api.Way{Name: "direct"}},
-		{"c", 6, api.Way{Name: "grpc", Reason: "no direct connection to c"}},
+		{"b", false, api.Way{Name: "direct"}},
+		{"c", true, api.Way{Name: "grpc", Reason: "no direct connection to c"}},
 	} {
-		startMemberWith(t, c.name, func(config *Config) { config.WireMax = c.wireMax }, m.Endpoints().GRPC)
+		hasProxy.Store(c.hasProxy)
+		startMemberWith(t, c.name, func(*Config) {}, m.Endpoints().GRPC)
 		wait.Until(t, "the transport is "+c.want.Name, func() bool { return m.Self().IO.Transport == c.want })
 	}
 }

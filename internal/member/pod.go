@@ -56,7 +56,6 @@ func (m *Member) podsConfig() pods.Config {
 		PollEvery: m.config.podsEvery,
 		StopTimes: m.config.stopTimes,
 		Node:      m.node,
-		Elastic:   m.elastic,
 		Stops:     m.stopChecker,
 		Logger:    m.config.Logger,
 		Ready:     m.ready,

@@ -12,11 +12,9 @@ import (
 
 func (m *Member) newStopChecker() *stopcheck.Checker {
 	return stopcheck.New(stopcheck.Config{
-		Self:    m.dir.ID(),
-		Node:    m.node,
-		Monitor: m.observer.Monitor(),
-		Report:  m.stopReport,
-		IsUp:    func(id ring.MemberID) bool { return m.coord.Up(id) }, // the coordinator does not exist yet
+		Self:   m.dir.ID(),
+		Node:   m.node,
+		Report: m.stopReport,
 		CheckServing: func() error {
 			if !m.serving.Load() {
 				return errNotServing

@@ -182,21 +182,6 @@ func (s *statefulSet) hasLeft(i int) {
 	stop(s.T, s.pods[i])
 }
 
-// With older members, a member leaves and waits without a command that they can't read.
-func TestPodsAmongOlderMembers(t *testing.T) {
-	t.Parallel()
-	s := startStatefulSet(t, 4, func(c *Config) { c.WireMax = 7 })
-	s.api.Scale(3)
-	s.hasLeft(receive(t, "the leave", s.terminate(t.Context(), 3)))
-
-	stop(t, s.pods[1])
-	prepared := s.terminate(t.Context(), 2)
-	s.waits(2, "ringd-1 does not serve")
-	s.restart(1)
-	receive(t, "the stop", prepared)
-	equal(t, "the turn", s.pods[2].State().Turn, state.Turn{})
-}
-
 func TestKubernetesExcludes(t *testing.T) {
 	for words, change := range map[string]func(*Config){
 		"leave out --drain":       func(c *Config) { c.Drain = true },

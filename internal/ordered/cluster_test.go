@@ -134,7 +134,6 @@ func (c *cluster) listing(q ordered.Query, position string) *ordered.Listing {
 // The following methods implement quorum.Peers.
 
 func (*cluster) Up(ring.MemberID) bool                                      { return true }
-func (*cluster) TakesOmittedValues(ring.MemberID) bool                      { return true }
 func (*cluster) Latency(time.Time, ring.MemberID) (mean, p95 time.Duration) { return 0, 0 }
 
 // write returns the object that a key's n-th write leaves.

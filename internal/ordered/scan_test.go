@@ -8,12 +8,10 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/vnode"
 )
 
@@ -112,14 +110,10 @@ func TestListingAgreesWithTheRecords(t *testing.T) {
 			q.Index, q.Where = "n", term.OneOf([]string{"1"})
 		}
 		c := newCluster(t, of, rapid.SampledFrom([]int{8, 32}).Draw(t, "partitions"))
-		hasOlderMember := rapid.IntRange(0, 4).Draw(t, "release") == 4
-		if hasOlderMember {
-			c.state.Members = map[ring.MemberID]state.Member{{2}: {WireVersion: 9}}
-		}
 		var want []string
 		for i := range 40 {
 			key := fmt.Sprintf("%d/%d", i/10, i%10)
-			if mark := c.storeRandom(t, key, !hasOlderMember); mark != "" && q.Keys.Contains(key) {
+			if mark := c.storeRandom(t, key); mark != "" && q.Keys.Contains(key) {
 				want = append(want, key+mark)
 			}
 		}
@@ -128,7 +122,6 @@ func TestListingAgreesWithTheRecords(t *testing.T) {
 		config.AnswerEntries = rapid.SampledFrom([]int{1, 3, 1000}).Draw(t, "entries")
 		config.AnswerBytes = rapid.SampledFrom([]int{50, 1 << 20}).Draw(t, "bytes")
 		config.CacheBytes, config.VersionBytes = 1<<20, 1<<19
-		config.MemberIndexes = !hasOlderMember
 		c.start(config, func() bool { return kind == "query" || rapid.Bool().Draw(t, "built") })
 
 		var got []string
@@ -150,19 +143,24 @@ func TestListingAgreesWithTheRecords(t *testing.T) {
 }
 
 // storeRandom stores records for a key, and returns its mark in a listing, or "" if it is left out.
-func (c *cluster) storeRandom(t *rapid.T, key string, mayDiffer bool) string {
+func (c *cluster) storeRandom(t *rapid.T, key string) string {
 	live, deleted := c.write(1, value), c.write(2, tombstone)
 	ifStrict := map[bool]string{true: "?"}[c.of.Linearizable]
 	type records struct {
 		a, b causal.Object
 		mark string
 	}
-	cases := []records{{live, live, "!"}, {deleted, deleted, ""}, {c.write(1, expired), c.write(1, expired), ifStrict}, {}}
-	if mayDiffer {
-		cases = append(cases,
-			records{live, deleted, "?"}, records{deleted, live, "?"}, records{b: live, mark: "?"},
-			records{live, c.write(3, value), "?"}, records{deleted, c.write(3, tombstone), ifStrict},
-			records{deleted, deleted.WithVote(false), ifStrict})
+	cases := []records{
+		{live, live, "!"},
+		{deleted, deleted, ""},
+		{c.write(1, expired), c.write(1, expired), ifStrict},
+		{},
+		{live, deleted, "?"},
+		{deleted, live, "?"},
+		{b: live, mark: "?"},
+		{live, c.write(3, value), "?"},
+		{deleted, c.write(3, tombstone), ifStrict},
+		{deleted, deleted.WithVote(false), ifStrict},
 	}
 	r := cases[rapid.IntRange(0, len(cases)-1).Draw(t, "records")]
 	if c.of.Data.Kind == crdt.None {

@@ -114,9 +114,6 @@ func (s *session) readHello() (*peerpb.Hello, error) {
 func (s *session) admit(caller context.Context, first *peerpb.Hello) error {
 	t := s.t
 	h, err := t.parseHello(first)
-	if err == nil && s.direct && h.wire < wire.DirectSince {
-		err = fmt.Errorf("%w: the peer connected without gRPC, which wire version %d does not support", wire.ErrMalformed, h.wire)
-	}
 	if err == nil {
 		err = t.checkStreamDialer(caller, h)
 	}
@@ -132,7 +129,6 @@ func (s *session) admit(caller context.Context, first *peerpb.Hello) error {
 	}
 	t.refused.forget(h.member)
 	s.setLink(t.link(h.member))
-	s.wire = h.wire
 	s.process = h.process
 	s.positions.init(t, h)
 	s.proof = t.callerCert(caller)

@@ -68,25 +68,18 @@ func (m *member) sessionTo(peer byte) *session {
 }
 
 func TestConnectionsThatAreNotShared(t *testing.T) {
-	for name, test := range map[string]struct {
-		change func(*Config)
-		direct bool
-	}{
-		"an earlier version": {func(c *Config) { c.WireMax = wire.DirectSince - 1 }, false},
-		"sharing is off":     {func(c *Config) { c.Share = false }, true},
-	} {
-		for _, changes := range [][2]func(*Config){{test.change, nil}, {nil, test.change}} {
-			inMemory(t, func(t *testing.T, n *network) {
-				a, b := startMember(t, n, 1, echo{}, changes[0]), startMember(t, n, 2, echo{}, changes[1])
-				wantAnswers(t, a, b)
-				synctest.Wait()
-				for _, s := range []Stats{a.statsOf(2), b.statsOf(1)} {
-					if s.Direct != test.direct || s.Shared || s.Incoming != 1 {
-						t.Errorf("%s: %+v", name, s)
-					}
+	unshared := func(c *Config) { c.Share = false }
+	for _, changes := range [][2]func(*Config){{unshared, nil}, {nil, unshared}} {
+		inMemory(t, func(t *testing.T, n *network) {
+			a, b := startMember(t, n, 1, echo{}, changes[0]), startMember(t, n, 2, echo{}, changes[1])
+			wantAnswers(t, a, b)
+			synctest.Wait()
+			for _, s := range []Stats{a.statsOf(2), b.statsOf(1)} {
+				if !s.Direct || s.Shared || s.Incoming != 1 {
+					t.Errorf("%+v", s)
 				}
-			})
-		}
+			}
+		})
 	}
 }
 
@@ -423,7 +416,7 @@ func framed(frames ...*peerpb.Frame) (b []byte) {
 // greeting returns what member 1 sends first on a direct connection to member 2.
 func greeting(change func(*peerpb.Hello)) []byte {
 	from, to := id(1), id(2)
-	h := &peerpb.Hello{ClusterId: "c1", Member: from[:], To: to[:], StartCount: 1, WireMin: wire.VersionMin, WireMax: wire.DirectSince}
+	h := &peerpb.Hello{ClusterId: "c1", Member: from[:], To: to[:], StartCount: 1, WireMin: wire.VersionMin, WireMax: wire.VersionMin}
 	if change != nil {
 		change(h)
 	}
@@ -434,15 +427,15 @@ func greeting(change func(*peerpb.Hello)) []byte {
 func TestGoldenGreeting(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {
 		const member = "\x10\xaa\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
-		b := startMember(t, n, 2, echo{}, func(c *Config) { c.WireMax = 7 })
+		b := startMember(t, n, 2, echo{}, func(c *Config) { c.WireMax = 11 })
 		b.process = 0x0807060504030201
 		conn, err := n.dial(t.Context(), b.addr)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		io.WriteString(conn, "\xd7\x00\x00\x00\x20\x0a\x1e\x0a\x02c1\x12"+member+"\x01\x20\x01\x28\x04\x30\x07\x50\x01")
-		want := "\x00\x00\x00\x41\x0a\x3f\x0a\x02c1\x12" + member + "\x02\x1a" + member + "\x01\x20\x01\x28\x04\x30\x07\x42\x04\x08\x01\x10\x07\x50\x01" +
+		io.WriteString(conn, "\xd7\x00\x00\x00\x20\x0a\x1e\x0a\x02c1\x12"+member+"\x01\x20\x01\x28\x04\x30\x0b\x50\x01")
+		want := "\x00\x00\x00\x41\x0a\x3f\x0a\x02c1\x12" + member + "\x02\x1a" + member + "\x01\x20\x01\x28\x0b\x30\x0b\x42\x04\x08\x01\x10\x07\x50\x01" +
 			"\x59\x01\x02\x03\x04\x05\x06\x07\x08"
 		got := make([]byte, len(want))
 		if _, err := io.ReadFull(conn, got); err != nil || string(got) != want || DirectProtocol != "ringd-peer" {
@@ -461,7 +454,7 @@ func TestBadDirectConnections(t *testing.T) {
 		"no hello":              slices.Concat(good[:1], request, request),
 		"a long hello":          {DirectFirstByte, 0, 1, 0, 1},
 		"another cluster":       append(greeting(func(h *peerpb.Hello) { h.ClusterId = "c2" }), request...),
-		"an earlier version":    append(greeting(func(h *peerpb.Hello) { h.WireMax = wire.DirectSince - 1 }), request...),
+		"an earlier version":    append(greeting(func(h *peerpb.Hello) { h.WireMax = wire.VersionMin - 1 }), request...),
 		"a long frame":          slices.Concat(good, []byte{0, 16, 0, 1}),
 		"no protobuf":           slices.Concat(good, []byte{0, 0, 0, 1, 0xff}, request),
 		"a second hello":        slices.Concat(good, good[1:], request),

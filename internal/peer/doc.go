@@ -2,8 +2,8 @@
 // other member for clients' requests, one more for anti-entropy and rebalancing, and connections
 // for the raft log. Rare requests, such as joining, are gRPC calls of their own.
 //
-// A stream is a TCP connection of its own. It is *direct*, without gRPC, unless a member is of an
-// earlier release. Two members share one stream for their clients' requests. All messages that wait
+// A stream is a TCP connection of its own. It is *direct*, without gRPC, unless a proxy passes only
+// HTTP/2. Two members share one stream for their clients' requests. All messages that wait
 // for a stream are sent in one frame, and small messages overtake large ones. Package wire encodes
 // the messages and frames. DESIGN.md has the reasons.
 //

@@ -24,11 +24,8 @@ func (t *Transport) Drain() {
 	}
 }
 
-// needsGoAway reports whether the peer may send requests on s, and supports the go-away frame,
-// which announces a shutdown.
-func (s *session) needsGoAway() bool {
-	return (s.accepted || s.shared) && s.wire >= wire.GoAwaySince
-}
+// needsGoAway reports whether the peer may send requests on s. It then has to be told of a shutdown.
+func (s *session) needsGoAway() bool { return s.accepted || s.shared }
 
 // handle passes a request to the Handler, unless the session is draining.
 func (s *session) handle(it *wire.Item) {

@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -55,17 +54,4 @@ func TestADrainLeavesOnlyUnansweredRequestsInDoubt(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestADrainDoesNotWaitForAnOlderRelease(t *testing.T) {
-	inMemory(t, func(t *testing.T, n *network) {
-		older := startMember(t, n, 1, echo{}, func(c *Config) { c.WireMax = wire.GoAwaySince - 1 })
-		stopping := startMember(t, n, 2, echo{}, nil)
-		get(t, older.ask(2, 0, store(1), time.Time{}))
-		began := time.Now()
-		stopping.Drain()
-		if took := time.Since(began); took > 0 {
-			t.Errorf("the drain took %v", took)
-		}
-	})
 }

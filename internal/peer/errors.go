@@ -3,7 +3,6 @@ package peer
 import (
 	"errors"
 	"fmt"
-	"strings"
 )
 
 // The reasons why a request has no answer, in addition to wire.ErrUnsendable.
@@ -28,6 +27,9 @@ var (
 	// ErrOtherLog means that the member uses a different raft log than the dialer, as after a disaster
 	// recovery. Such an error is also an ErrRefused.
 	ErrOtherLog = errors.New("the member uses a different raft log")
+	// ErrOldRelease means that the dialed member runs a release up to 0.6, which shares no version of the
+	// protocol with this one. Such an error is also an ErrRefused.
+	ErrOldRelease = errors.New("the member runs a release older than 0.8")
 	// ErrClosed means that the transport was closed. For requests, it is wrapped in ErrUnreachable.
 	ErrClosed = errors.New("the transport is closed")
 )
@@ -51,8 +53,9 @@ func MayHaveArrived(err error) bool {
 
 // refusalError is an ErrRefused with its reason.
 type refusalError struct {
-	reason   string
-	otherLog bool // the error also matches ErrOtherLog
+	reason       string
+	otherLog     bool // the error also matches ErrOtherLog
+	isOldRelease bool // the error also matches ErrOldRelease
 	// isTemporary is true if the refusal is normal while a member starts, and ends by itself.
 	isTemporary bool
 }
@@ -67,7 +70,7 @@ func refuseForNow(format string, args ...any) error {
 
 func (r *refusalError) Error() string { return "refused: " + r.reason }
 func (r *refusalError) Is(target error) bool {
-	return target == ErrRefused || (target == ErrOtherLog && r.otherLog)
+	return target == ErrRefused || (target == ErrOtherLog && r.otherLog) || (target == ErrOldRelease && r.isOldRelease)
 }
 
 // needsOperator reports whether err lasts until an operator removes its cause.
@@ -76,10 +79,4 @@ func needsOperator(err error) bool {
 		return !r.isTemporary
 	}
 	return errors.Is(err, ErrTLS)
-}
-
-// soundsTemporary reports whether the refusal of a release up to 0.6 is temporary. Those releases
-// send only its text, and look for the same phrases in the refusals of later ones.
-func soundsTemporary(reason string) bool {
-	return strings.Contains(reason, "has not joined a cluster yet") || strings.Contains(reason, "has begun its start")
 }

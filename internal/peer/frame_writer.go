@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"cmp"
 	"runtime"
 	"sync/atomic"
 	"time"
@@ -127,12 +126,7 @@ func (p *frameWriter) write() error {
 }
 
 // encode appends a small message to the current frame, or queues a large one to be sent in pieces.
-func (p *frameWriter) encode(it *queuedMessage, now time.Time) error {
-	err := cmp.Or(it.CheckVersion(it.Env.Message, p.s.wire), fits(it.Bytes, p.s.wire))
-	if err != nil {
-		return err
-	}
-	it.Env.Message = wire.ForVersion(it.Env.Message, p.s.wire)
+func (p *frameWriter) encode(it *queuedMessage, now time.Time) (err error) {
 	if !it.isLarge() {
 		p.frame, err = wire.AppendToFrame(p.frame, &it.Item, now)
 		return err
@@ -147,14 +141,9 @@ func (p *frameWriter) encode(it *queuedMessage, now time.Time) error {
 
 func (p *frameWriter) writePiece() error {
 	m := &p.large[0]
-	if p.s.wire < wire.PiecesSince {
-		p.frame = wire.AppendWhole(p.frame[:headerBytes], m.rest)
-		m.rest = nil
-	} else {
-		n := min(len(m.rest), wire.PieceBytes)
-		p.frame = wire.AppendPiece(p.frame[:headerBytes], m.rest[:n], len(m.rest)-n)
-		m.rest = m.rest[n:]
-	}
+	n := min(len(m.rest), wire.PieceBytes)
+	p.frame = wire.AppendPiece(p.frame[:headerBytes], m.rest[:n], len(m.rest)-n)
+	m.rest = m.rest[n:]
 	if err := p.send(p.frame, clock.Now()); err != nil || len(m.rest) > 0 {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/ringd/ringd/internal/base/version"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/ring"
@@ -72,8 +73,11 @@ func (t *Transport) parseHello(in *peerpb.Hello) (hello, error) {
 		return h, fmt.Errorf("%w: hello has too many capabilities: %d", wire.ErrMalformed, len(h.capabilities))
 	}
 	h.wire = min(t.config.WireMax, in.GetWireMax())
-	h.directRaft = in.GetDirectRaft() && h.wire >= wire.DirectSince
-	if h.wire < wire.VersionMin || h.wire < in.GetWireMin() {
+	h.directRaft = in.GetDirectRaft()
+	if h.wire < wire.VersionMin {
+		return h, refuse("member %v runs a release older than 0.8: %s", h.member, version.UpgradeStep)
+	}
+	if h.wire < in.GetWireMin() {
 		return h, refuse("member %v speaks versions %d to %d of the protocol between members, and this one %d to %d: upgrade the older one first",
 			h.member, in.GetWireMin(), in.GetWireMax(), wire.VersionMin, t.config.WireMax)
 	}

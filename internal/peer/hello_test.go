@@ -3,17 +3,20 @@ package peer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/ringd/ringd/internal/base/version"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/peer/wire"
-	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -169,6 +172,19 @@ func TestMalformedHello(t *testing.T) {
 	}
 }
 
+func TestOldReleaseIsRefusedWithTheUpgradeStep(t *testing.T) {
+	old := id(1)
+	_, err := plain.parseHello(&peerpb.Hello{Member: old[:], WireMin: 4, WireMax: 10})
+	if want := "refused: member " + old.String() + " runs a release older than 0.8: " + version.UpgradeStep; fmt.Sprint(err) != want {
+		t.Errorf("its hello gets: %v", err)
+	}
+	const answer = "member 2 speaks versions 11 to 12 of the protocol between members, and this one 4 to 10: upgrade the older one first"
+	err = fromStatus(status.Error(codes.FailedPrecondition, answer))
+	if !errors.Is(err, ErrOldRelease) || !needsOperator(err) || !strings.HasSuffix(err.Error(), version.UpgradeStep) {
+		t.Errorf("its answer becomes: %v", err)
+	}
+}
+
 // Any bytes in place of a hello are accepted, refused, or found to be malformed.
 func FuzzHello(f *testing.F) {
 	f.Add(greeting(nil)[1+headerBytes:])
@@ -188,15 +204,15 @@ func FuzzHello(f *testing.F) {
 // ways, and members tell each other what they are capable of.
 func TestLowerWireMax(t *testing.T) {
 	var n network
-	earlier := func(c *Config) { c.WireMax = wire.OmitsValuesSince - 1 }
+	earlier := func(c *Config) { c.WireMax = wire.VersionMin }
 	a := startMember(t, &n, 1, echo{}, func(c *Config) { c.Capabilities = []string{"moves"} })
 	b := startMember(t, &n, 2, echo{}, earlier)
 	for _, m := range []*member{a, b} {
 		other := 3 - m.config.Self[15]
-		if o := get(t, m.ask(other, 0, replica.Store{OmitsValues: true}, time.Time{})); !errors.Is(o.err, wire.ErrUnsendable) {
+		if o := get(t, m.ask(other, 0, store(1), time.Time{})); o.err != nil {
 			t.Errorf("from %d: %v", m.config.Self[15], o.err)
 		}
-		if s := m.statsOf(other); s.WireVersion != wire.OmitsValuesSince-1 || s.Problem != "" || slices.Contains(s.Capabilities, "moves") != (m == b) {
+		if s := m.statsOf(other); s.WireVersion != wire.VersionMin || s.Problem != "" || slices.Contains(s.Capabilities, "moves") != (m == b) {
 			t.Errorf("%d about the other: %+v", m.config.Self[15], s)
 		}
 	}

@@ -156,25 +156,6 @@ func TestBackoff(t *testing.T) {
 	})
 }
 
-// TakesOmittedValues follows the member's latest hello, also after a downgrade.
-func TestTakesOmittedValues(t *testing.T) {
-	inMemory(t, func(t *testing.T, n *network) {
-		a := startMember(t, n, 1, echo{}, nil)
-		if a.TakesOmittedValues(id(2)) {
-			t.Error("true for a member that was never met")
-		}
-		for _, wire := range []uint32{4, 5, 4} {
-			b := startMember(t, n, 2, echo{}, func(c *Config) { c.WireMax = wire })
-			a.Reachable(id(2))
-			<-time.After(time.Second)
-			if got := a.TakesOmittedValues(id(2)); got != (wire == 5) {
-				t.Errorf("%v for version %d", got, wire)
-			}
-			b.stop()
-		}
-	})
-}
-
 // Closing a transport does not wait for data of a raft connection that nobody reads.
 func TestCloseWithUnreadRaftData(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {

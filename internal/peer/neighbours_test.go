@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -19,7 +18,7 @@ const far = 50
 
 // amongHundred starts member 1 of a hundred that gossip sees, one of its neighbours, and the member far.
 func amongHundred(t *testing.T, n *network) (a, near, distant *member, seen map[ring.MemberID]bool) {
-	a = startMember(t, n, 1, echo{}, func(c *Config) { c.AgreedWire = func(ring.MemberID) uint32 { return wire.VersionMax } })
+	a = startMember(t, n, 1, echo{}, nil)
 	near, distant = startMember(t, n, 100, echo{}, nil), startMember(t, n, far, echo{}, nil)
 	seen = make(map[ring.MemberID]bool)
 	for i := range byte(100) {

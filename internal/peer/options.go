@@ -16,6 +16,8 @@ const (
 	// connWindowBytes is the flow control window of a whole connection. It leaves room for control
 	// calls and raft if a stream has filled its window.
 	connWindowBytes = 2 * windowBytes
+	// grpcBytesMax bounds the contents of a gRPC message, such as a control call with a cluster state.
+	grpcBytesMax = 64 << 20
 	// socketBytes is the size of the buffers for sockets. A full frame fits into one.
 	socketBytes = 64 << 10
 	// A host that vanishes does not close its connections. So the transport pings the other side
@@ -39,7 +41,7 @@ func (c *Config) ServerOptions() []grpc.ServerOption {
 		grpc.StaticConnWindowSize(connWindowBytes),
 		grpc.ReadBufferSize(socketBytes),
 		grpc.WriteBufferSize(socketBytes),
-		grpc.MaxRecvMsgSize(wholeBytesMax + messageOverhead),
+		grpc.MaxRecvMsgSize(grpcBytesMax + messageOverhead),
 		grpc.KeepaliveParams(keepalive.ServerParameters{
 			MaxConnectionIdle: idleMax,
 			Time:              keepaliveAfter,
@@ -58,7 +60,7 @@ func (c *Config) dialOptions() []grpc.DialOption {
 		grpc.WithStaticConnWindowSize(connWindowBytes),
 		grpc.WithReadBufferSize(socketBytes),
 		grpc.WithWriteBufferSize(socketBytes),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(wholeBytesMax + messageOverhead)),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(grpcBytesMax + messageOverhead)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveAfter, Timeout: keepaliveTimeout}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff: backoff.Config{

@@ -1,25 +1,18 @@
 package peer
 
 import (
-	"fmt"
 	"slices"
 	"sync"
-
-	"github.com/ringd/ringd/internal/peer/wire"
 )
 
 // A message above wire.PieceBytes is called large. The frameWriter sends it in pieces, each in a
 // frame of its own. This keeps frames small, and lets the sender see after each piece that a slow
 // link still makes progress. On a direct connection, it also lets small messages pass between the
 // pieces.
-const (
-	// wholeBytesMax is the largest message accepted by a member whose protocol version can't split
-	// messages into pieces.
-	wholeBytesMax = 64 << 20
-	// pooledBufferBytesMax is the size of the largest buffer that is kept for reuse. It is enough
-	// for the messages that move a vnode.
-	pooledBufferBytesMax = 8 << 20
-)
+
+// pooledBufferBytesMax is the size of the largest buffer that is kept for reuse. It is enough
+// for the messages that move a vnode.
+const pooledBufferBytesMax = 8 << 20
 
 // encodeBuffers is a pool of buffers for encoding large messages. A new buffer would cost several
 // times as much as filling it, because the system has to map and clear each page.
@@ -37,13 +30,4 @@ func putBuffer(buf *[]byte) {
 	if cap(*buf) <= pooledBufferBytesMax {
 		encodeBuffers.Put(buf)
 	}
-}
-
-// fits returns an error if a message of the given size is too large for a member that speaks the
-// given version of the protocol.
-func fits(bytes int, version uint32) error {
-	if version < wire.PiecesSince && bytes > wholeBytesMax {
-		return fmt.Errorf("%w; upgrade the member to raise the limit", tooLarge(bytes, wholeBytesMax))
-	}
-	return nil
 }

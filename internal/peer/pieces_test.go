@@ -2,7 +2,6 @@ package peer
 
 import (
 	"bytes"
-	"errors"
 	"testing"
 	"time"
 
@@ -14,7 +13,7 @@ import (
 func TestLargeMessages(t *testing.T) {
 	t.Parallel()
 	var n network
-	object := make([]byte, wholeBytesMax+3*wire.PieceBytes/2)
+	object := make([]byte, grpcBytesMax+3*wire.PieceBytes/2)
 	for i := range object {
 		object[i] = byte(i / 1000)
 	}
@@ -44,9 +43,10 @@ func TestLargeMessages(t *testing.T) {
 func TestPiecesOverGRPC(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {
 		a := startMember(t, n, 1, echo{}, nil)
-		startMember(t, n, 2, echo{answer: func(env replica.Envelope) replica.Message {
+		b := startMember(t, n, 2, echo{answer: func(env replica.Envelope) replica.Message {
 			return replica.ReadAnswer{Object: make([]byte, len(env.Message.(replica.Read).Key.Key))}
-		}}, func(c *Config) { c.WireMax = wire.DirectSince - 1 })
+		}}, nil)
+		b.onlyGRPC.Store(true)
 		outs := make(map[int]<-chan outcome)
 		for i := range 6 {
 			size := i + i%2*6*wire.PieceBytes
@@ -58,20 +58,4 @@ func TestPiecesOverGRPC(t *testing.T) {
 			}
 		}
 	})
-}
-
-// A member that does not know pieces gets large messages whole. Above wholeBytesMax, the sender refuses them.
-func TestLargeMessageToEarlierRelease(t *testing.T) {
-	var n network
-	a := startMember(t, &n, 1, echo{}, nil)
-	startMember(t, &n, 2, echo{}, func(c *Config) { c.WireMax = wire.PiecesSince - 1 })
-	if o := get(t, a.ask(2, 0, store(2*wire.PieceBytes), time.Time{})); o.err != nil {
-		t.Errorf("what fits: %v", o.err)
-	}
-	if o := get(t, a.ask(2, 0, store(wholeBytesMax+1), time.Time{})); !errors.Is(o.err, wire.ErrUnsendable) {
-		t.Errorf("what does not fit: %v", o.err)
-	}
-	if o := get(t, a.ask(2, 0, store(1), time.Time{})); o.err != nil {
-		t.Errorf("after it: %v", o.err)
-	}
 }

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
-	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -93,7 +92,7 @@ func (t *Transport) DialRaft(ctx context.Context, addr, log string) (net.Conn, e
 // the transport is closed.
 func (t *Transport) DialRaftTo(ctx context.Context, to ring.MemberID, addr, log string) (net.Conn, error) {
 	target := raftTarget{to, addr, log}
-	c, err := t.dialRaft(ctx, target, t.config.WireMax >= wire.DirectSince)
+	c, err := t.dialRaft(ctx, target, true)
 	if errors.Is(err, errNoDirectRaft) {
 		// Fall back to gRPC: a proxy between the members may forward only HTTP/2.
 		t.config.Logger.Debug("raft goes over gRPC", "addr", addr, "error", err)

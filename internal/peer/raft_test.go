@@ -12,22 +12,18 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/ringd/ringd/internal/peer/wire"
 )
 
 // raftWay is a reason for a raft connection to be direct, or a tunnel.
 type raftWay string
 
 const (
-	bothNew      raftWay = "direct"
-	olderDialer  raftWay = "older dialer"
-	olderDialed  raftWay = "older member dialed"
+	noProxy      raftWay = "direct"
 	proxyBetween raftWay = "proxy for gRPC"
 )
 
 func eachRaftWay(t *testing.T, body func(*testing.T, raftWay)) {
-	for _, way := range []raftWay{bothNew, olderDialer, olderDialed, proxyBetween} {
+	for _, way := range []raftWay{noProxy, proxyBetween} {
 		t.Run(string(way), func(t *testing.T) { body(t, way) })
 	}
 }
@@ -35,14 +31,7 @@ func eachRaftWay(t *testing.T, body func(*testing.T, raftWay)) {
 // raftPair returns the two ends of a raft connection.
 func raftPair(t *testing.T, n *network, way raftWay) (dialed, accepted net.Conn, a, b *member) {
 	t.Helper()
-	olderIf := func(is bool) func(*Config) {
-		return func(c *Config) {
-			if is {
-				c.WireMax = wire.DirectSince - 1
-			}
-		}
-	}
-	a, b = startMember(t, n, 1, echo{}, olderIf(way == olderDialer)), startMember(t, n, 2, echo{}, olderIf(way == olderDialed))
+	a, b = startMember(t, n, 1, echo{}, nil), startMember(t, n, 2, echo{}, nil)
 	b.onlyGRPC.Store(way == proxyBetween)
 	type result struct {
 		conn net.Conn
@@ -68,7 +57,7 @@ func raftPair(t *testing.T, n *network, way raftWay) (dialed, accepted net.Conn,
 		t.Fatal(got.err)
 	}
 	for _, c := range []net.Conn{dialed, got.conn} {
-		if _, isDirect := c.(*directRaftConn); isDirect != (way == bothNew) {
+		if _, isDirect := c.(*directRaftConn); isDirect != (way == noProxy) {
 			t.Fatalf("the connection is a %T", c)
 		}
 	}
@@ -321,7 +310,7 @@ func testRaftConnEndsWithLaterStart(t *testing.T, way raftWay) {
 
 // Closing one end of a direct connection delivers what was written, and releases both ends.
 func TestDirectRaftConnClose(t *testing.T) {
-	dialed, accepted, a, b := raftPair(t, new(network), bothNew)
+	dialed, accepted, a, b := raftPair(t, new(network), noProxy)
 	if _, err := accepted.Write([]byte("last")); err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,6 @@ type session struct {
 	stream   stream
 	link     *peerLink
 	lane     *requestLane // the request queue that may send on this session, or nil
-	wire     uint32       // the negotiated protocol version
 	process  uint64       // the random id of the peer's process, from its hello
 	direct   bool         // the stream is a direct connection
 	accepted bool         // true for an incoming connection

@@ -120,7 +120,7 @@ func (s *peerRestartTracker) leave(id ring.MemberID, stream openStream) {
 //
 // A lower count alone does not prove an earlier process, because a process accepts connections
 // before raft records its start. So streams with h's process id stay open, with their requests in
-// flight. Before wire version 7 there is no process id, and the count alone decides.
+// flight.
 func (s *peerRestartTracker) sawLocked(h hello) []openStream {
 	if h.start <= s.mu.last[h.member] {
 		return nil

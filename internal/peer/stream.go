@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/ringd/ringd/internal/base/version"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/peer/wire"
 )
@@ -117,7 +119,11 @@ func refusalFrom(st *status.Status) *refusalError {
 			return &refusalError{reason: st.Message(), isTemporary: !e.GetLasting()}
 		}
 	}
-	return &refusalError{reason: st.Message(), isTemporary: soundsTemporary(st.Message())}
+	// Releases up to 0.6 send no details. They refuse this member's hello with advice that no longer works.
+	if strings.HasSuffix(st.Message(), "upgrade the older one first") {
+		return &refusalError{reason: fmt.Sprintf("%v: %s", ErrOldRelease, version.UpgradeStep), isOldRelease: true}
+	}
+	return &refusalError{reason: st.Message()}
 }
 
 // toStatus translates an error to the gRPC status from which fromStatus restores it.

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
-	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -85,9 +84,6 @@ func (t *Transport) greetTopics(
 
 // admitTopics checks the peer's hello on a pub/sub stream. Both ends call it.
 func (t *Transport) admitTopics(h hello, l *topicStreamHandle) error {
-	if h.wire < wire.TopicsSince {
-		return fmt.Errorf("%w: wire version %d does not support pub/sub streams", wire.ErrMalformed, h.wire)
-	}
 	if err := t.checkMembers(h); err != nil {
 		return err
 	}

@@ -83,8 +83,6 @@ func (m *owners) reaches(i int) bool { return i == m.at || i != m.away && m.at !
 
 func (m *owners) Up(id ring.MemberID) bool { return m.isUnnoticed || m.reaches(int(id[0])-1) }
 
-func (*owners) TakesOmittedValues(ring.MemberID) bool { return true }
-
 func (*owners) Latency(time.Time, ring.MemberID) (mean, p95 time.Duration) { return 0, 0 }
 
 func (m *owners) TimeOfDay() clock.Span { return clock.Exactly(m.now) }

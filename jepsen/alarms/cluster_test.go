@@ -151,7 +151,7 @@ func unwritableLog(t *trial) {
 
 func unfinishedUpgrade(t *trial) {
 	t.patience = min(t.patience, t.patience*t.patience) // the alarm waits far longer than all others
-	t.start(2, proctest.Args("--wire-max", "4"))
+	t.start(2, proctest.Args("--wire-max", "11"))
 	upgrade := func(m *proctest.Process) {
 		m.Stop()
 		m.Args = nil
@@ -162,7 +162,7 @@ func unfinishedUpgrade(t *trial) {
 		what:     "only one of two members is restarted without `--wire-max`",
 		cause:    func() { upgrade(t.Members[0]) },
 		mend:     func() { upgrade(t.Members[1]) },
-		raises:   []alarm{{"mixed_versions", "", `protocol 4 at m1`}},
+		raises:   []alarm{{"mixed_versions", "", `protocol 11 at m1`}},
 		restarts: true, witness: "m0", longestWait: 30 * time.Minute,
 	})
 }

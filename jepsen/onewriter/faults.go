@@ -44,7 +44,6 @@ var faults = []*fault{
 	{name: "damage-objects", weight: 1, around: damageObjects},
 	{name: "damage-tables", weight: 1, around: damageTables},
 	{name: "damage-indexes", weight: 1, around: damageIndexes},
-	{name: "downgrade", weight: 1, around: downgrade},
 	{name: "wipe", weight: 1, around: wipe},
 	{name: "replace", weight: 1, around: replace},
 	{name: "resize", weight: 1, harmless: true, around: resize},

@@ -84,9 +84,9 @@ func TestCorruptBlobFile(t *testing.T) {
 	finders := map[string]func(*blobStore){
 		"read": (*blobStore).readDamaged, "scrub": (*blobStore).scrub,
 		"compaction": func(s *blobStore) {
-			s.options.SeparatesValues = nil
+			s.options.inlinesValues = true
 			s.reopen()
-			_ = s.InlineValues(s.t.Context())
+			_ = compactTables(s.db, refersToBlobs, func(r storage.Range) error { return s.compact(s.t.Context(), r) })
 		},
 	}
 	for name, c := range map[string]struct {
@@ -240,7 +240,6 @@ func TestDiskFailsDuringBlobRewrite(t *testing.T) {
 			}
 			return nil
 		})))
-		o.SeparatesValues = func() bool { return true }
 		ctx, end := context.WithCancel(t.Context())
 		o.Fatal = func(string) {
 			end()

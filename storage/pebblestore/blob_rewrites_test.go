@@ -81,7 +81,7 @@ func valuesAfterOverwrites(t *testing.T, running, urgent int64) (stored uint64) 
 		scheduler := new(compactionScheduler)
 		o := &pebble.Options{FS: vfs.NewMem(), FormatMajorVersion: format, EventListener: new(pebble.EventListener)}
 		o.Experimental.CompactionScheduler = scheduler
-		setValueSeparation(o, func() bool { return true }, &rewrites)
+		setValueSeparation(o, true, &rewrites)
 		// After the first compaction, Pebble's only slot stays taken, as under a steady backlog.
 		takeSlot := sync.OnceFunc(func() { scheduler.running.Add(running) })
 		o.EventListener.CompactionEnd = func(pebble.CompactionInfo) { takeSlot() }

@@ -2,7 +2,6 @@ package pebblestore
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -47,11 +46,11 @@ func blobNumber(name string) uint64 {
 
 func refersToBlobs(t pebble.SSTableInfo) bool { return len(t.GetBlobReferenceFiles()) > 0 }
 
-// setValueSeparation makes Pebble keep large values in blob files while isEnabled returns true.
-func setValueSeparation(o *pebble.Options, isEnabled func() bool, r *blobRewriteController) {
+// setValueSeparation makes Pebble keep large values in blob files if isEnabled is true.
+func setValueSeparation(o *pebble.Options, isEnabled bool, r *blobRewriteController) {
 	o.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
 		return pebble.ValueSeparationPolicy{
-			Enabled:               isEnabled(),
+			Enabled:               isEnabled,
 			MinimumSize:           blobValueBytesMin,
 			MaxBlobReferenceDepth: r.depthAllowed(),
 			// Let Pebble rewrite blob files of any age. A minimum of 0 would exclude some, because
@@ -107,19 +106,6 @@ func findBlobFile(db *pebble.DB, name string) (found *blobFile, err error) {
 		}
 	})
 	return found, err
-}
-
-// InlineValues moves all values from blob files back into tables. Options.SeparatesValues has to
-// return false, and nothing may write to the store meanwhile.
-func (s *Store) InlineValues(ctx context.Context) error {
-	if !s.gate.Enter() {
-		return storage.ErrClosed
-	}
-	defer s.gate.Leave()
-	if err := compactTables(s.db, refersToBlobs, func(r storage.Range) error { return s.compact(ctx, r) }); err != nil {
-		return fmt.Errorf("storage: moving values from blob files into tables: %w", err)
-	}
-	return nil
 }
 
 // compactTables compacts each sstable that satisfies the predicate, until none is left. Nothing

@@ -34,7 +34,6 @@ type blobStore struct {
 func newBlobStore(t *testing.T, fs vfs.FS) *blobStore {
 	s := &blobStore{t: t, options: testOptions(t, fs), random: rand.NewChaCha8([32]byte{}), want: make(map[int][]byte)}
 	s.options.MemtableBytes = 8 << 20
-	s.options.SeparatesValues = func() bool { return true }
 	s.options.Fatal = func(string) { s.fatals.Add(1) }
 	s.reopen()
 	t.Cleanup(func() { s.must(s.Close()) })
@@ -149,12 +148,9 @@ func TestBlobFilesAreCountedAndFreed(t *testing.T) {
 			t.Errorf("after a tenth was deleted, blob files take %d bytes of %d", size, live)
 		}
 		s.must(s.Checkpoint("copy"), s.Close(), s.options.FS.RemoveAll(testDir), s.options.FS.Rename("copy", testDir))
-		s.options.SeparatesValues = nil
 		s.reopen()
-		s.must(s.InlineValues(t.Context()))
-		synctest.Wait()
-		if s.check() > 0 || s.blobBytes() > 0 {
-			t.Errorf("%d bytes of blob files are left", s.blobBytes())
+		if lost := s.check(); lost > 0 {
+			t.Errorf("the checkpoint lacks %d values", lost)
 		}
 	})
 }

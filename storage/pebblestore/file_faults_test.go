@@ -82,7 +82,7 @@ func withTwoFiles(t *testing.T, name string, test func(*twoFiles)) {
 func newTwoFiles(t *testing.T, extension string) *twoFiles {
 	s := &twoFiles{disk: &sectorFS{MemFS: vfs.NewMem()}}
 	s.blobStore = newBlobStore(t, s.disk)
-	s.options.SeparatesValues = func() bool { return isBlob(extension) }
+	s.options.inlinesValues = !isBlob(extension)
 	s.options.Event = func(e Event) {
 		if e.Kind == event.StoreRepairing && e.Detail == s.victim {
 			s.repairs.Add(1)

@@ -39,9 +39,8 @@ type ingester struct {
 	splits  *splitPolicy
 	tables  atomic.Uint64 // counts the tables, to give each a name of its own
 
-	ingests func() bool // Options.Ingests
-	wal     *walFS
-	redo    *redoLog
+	wal  *walFS
+	redo *redoLog
 }
 
 // newIngester returns the ingester of the database in dir, which was opened with o. It removes the
@@ -55,7 +54,7 @@ func newIngester(
 	in := &ingester{
 		db: db, fs: o.FS, dir: o.FS.PathJoin(dir, ingestDir), log: log, yields: yields, splits: splits,
 		options: o.MakeWriterOptions(len(o.Levels)-1, db.TableFormat()),
-		ingests: store.Ingests, wal: wal, redo: newRedoLog(db, store.RedoMark),
+		wal:     wal, redo: newRedoLog(db, store.RedoMark),
 	}
 	if !o.ReadOnly {
 		if err := in.fs.RemoveAll(in.dir); err != nil {
@@ -67,7 +66,7 @@ func newIngester(
 
 // isAllowed reports whether the store may ingest tables now. An ingestion takes up to seven syncs in a row,
 // for which all writes wait. On a slow disk, they would time out.
-func (in *ingester) isAllowed() bool { return in.ingests() && !in.wal.isSlow() }
+func (in *ingester) isAllowed() bool { return !in.wal.isSlow() }
 
 var _ storage.Stager = (*Store)(nil)
 

@@ -294,7 +294,6 @@ func TestRedoMarkOutlastsItsRecords(t *testing.T) {
 
 func TestBatchesThatAreNotIngested(t *testing.T) {
 	for name, prepare := range map[string]func(*Store, *memoryMark){
-		"it is not allowed":     func(s *Store, _ *memoryMark) { s.ingest.ingests = func() bool { return false } },
 		"the mark can't be set": func(_ *Store, m *memoryMark) { m.err = errors.New("the disk is full") },
 		"the first key keeps its value": func(s *Store, _ *memoryMark) {
 			filled, _ := twoFilled().Split(0)

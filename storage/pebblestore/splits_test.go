@@ -23,7 +23,6 @@ import (
 func openSpanned(t *testing.T, disk vfs.FS) *Store {
 	o := testOptions(t, disk)
 	o.MemtableBytes = 1 << 20
-	o.SeparatesValues = func() bool { return true }
 	s, err := Open(testDir, o)
 	if err != nil {
 		t.Fatal(err)

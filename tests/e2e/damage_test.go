@@ -34,16 +34,10 @@ func TestDamagedTableOfLargeValues(t *testing.T) {
 	})
 }
 
-// TestDamagedBlobFile is TestDamagedTable with large values. Then the member prepares a downgrade.
+// TestDamagedBlobFile is TestDamagedTable with large values.
 func TestDamagedBlobFile(t *testing.T) {
 	t.Parallel()
-	m := testDamagedFile(t, largeValues, func(store string) string { return filepath.Join(store, "*.blob") })
-	m.Stop()
-	m.Start("--wire-max", "8")
-	m.Stop()
-	if left, _ := filepath.Glob(filepath.Join(m.Dir, "store", "*.blob")); len(left) > 0 {
-		t.Errorf("an earlier release would find %q", left)
-	}
+	testDamagedFile(t, largeValues, func(store string) string { return filepath.Join(store, "*.blob") })
 }
 
 // damagedValues describes the values that testDamagedFile stores. Each value repeats its key.
@@ -59,8 +53,7 @@ var (
 	largeValues = damagedValues{keys: 50, repeats: 3000, needsScrub: true}
 )
 
-// testDamagedFile returns the member whose file it has damaged.
-func testDamagedFile(t *testing.T, values damagedValues, pattern func(store string) string) *proctest.Process {
+func testDamagedFile(t *testing.T, values damagedValues, pattern func(store string) string) {
 	keys, repeats := values.keys, values.repeats
 	c := proctest.Start(t, 3)
 	bucket := c.Client().Bucket("b")
@@ -123,7 +116,6 @@ func testDamagedFile(t *testing.T, values damagedValues, pattern func(store stri
 		_, err := os.Stat(filepath.Join(m.Dir, "store", "damaged"))
 		return errors.Is(err, os.ErrNotExist)
 	})
-	return m
 }
 
 // flipBit damages the largest file that matches a pattern.

@@ -175,13 +175,3 @@ func TestOrderedTypeInRingctl(t *testing.T) {
 	says(restored, "bucket-type describe default -o json", `"ordered"`)
 	says(restored, "keys logs --sorted", "a\nb\nc\n")
 }
-
-func TestOrderedTypeNeedsUpgradedMembers(t *testing.T) {
-	t.Parallel()
-	m := proctest.Start(t, 1, "--wire-max", "9").Members[0]
-	create := &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "t", Ordered: new(true)}}
-	_, err := proctest.Admin(t, m).CreateBucketType(within(t), create)
-	if err == nil || !strings.Contains(err.Error(), "without ordered bucket types") {
-		t.Errorf("creating the type: %v", err)
-	}
-}

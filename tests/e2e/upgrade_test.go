@@ -107,8 +107,8 @@ func waitWire(t *testing.T, c *proctest.Cluster, version uint32) {
 				if m.Name == "m2" {
 					want = version
 				}
-				if m.WireVersion != want || slices.Contains(m.Capabilities, string(state.CapabilityShed)) != (want == wire.VersionMax) {
-					return fmt.Errorf("%s speaks %d and can do %q", m.Name, m.WireVersion, m.Capabilities)
+				if m.WireVersion != want {
+					return fmt.Errorf("%s speaks %d", m.Name, m.WireVersion)
 				}
 			}
 			return nil
@@ -205,7 +205,7 @@ func TestUpgradeOneByOne(t *testing.T) {
 
 func TestRefusesWireMaxThatThereIsNot(t *testing.T) {
 	t.Parallel()
-	for _, n := range []string{"0", "3", "99"} {
+	for _, n := range []string{"0", "10", "99"} {
 		m := proctest.New(t, "m0", t.TempDir())
 		mustSay(t, m.StartRefused("--bootstrap", "--wire-max", n), "--wire-max is "+n, fmt.Sprintf("versions %d to %d", wire.VersionMin, wire.VersionMax))
 	}

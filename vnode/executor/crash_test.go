@@ -134,7 +134,6 @@ func TestCrashAtEverySync(t *testing.T) {
 	}))
 	store := open(t, fs)
 	c := config(t, 1)
-	c.Vnode.SparseTrees = true // so that the crashes leave journals
 	pool, err := executor.Open(c, store)
 	if err != nil {
 		t.Fatal(err)

@@ -48,7 +48,7 @@ func hasJournal(t *testing.T, engine storage.Reader) (found bool) {
 func TestCountersOutlastACrashInTheJournal(t *testing.T) {
 	const puts = 10 * partitions
 	c, engine := config(t, 1), newGated()
-	c.SyncsMax, c.StepMax, c.Vnode.SparseTrees = 1, 8, true
+	c.SyncsMax, c.StepMax = 1, 8
 	pool, err := executor.Open(c, engine)
 	if err != nil {
 		t.Fatal(err)
@@ -73,23 +73,6 @@ func TestCountersOutlastACrashInTheJournal(t *testing.T) {
 		if answer.Seen.Get(dots[i].Actor) != puts/partitions {
 			t.Errorf("partition %d has seen %v, want %d writes of actor %d", p, answer.Seen, puts/partitions, dots[i].Actor)
 		}
-	}
-	if err := pool.Close(); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// TestNoJournalWhileEarlierReleasesMayReturn: they could not read it after a crash.
-func TestNoJournalWhileEarlierReleasesMayReturn(t *testing.T) {
-	c, engine := config(t, 1), newGated()
-	c.SyncsMax = 1
-	pool, err := executor.Open(c, engine)
-	if err != nil {
-		t.Fatal(err)
-	}
-	putTogether(t, pool, engine, 10*partitions)
-	if hasJournal(t, engine) {
-		t.Error("there is a journal")
 	}
 	if err := pool.Close(); err != nil {
 		t.Fatal(err)

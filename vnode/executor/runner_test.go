@@ -190,6 +190,7 @@ func TestLostBatchIsNotTakenForSeen(t *testing.T) {
 // TestRequestsWaitForInstall sends requests with a newer ring. Install releases them, and Close refuses the rest.
 func TestRequestsWaitForInstall(t *testing.T) {
 	withPool(t, nil, func(b *bench) {
+		b.openGate()
 		sender := ring.MemberID{15: 2}
 		second, third := ring.Epoch{Generation: 1, Number: 2}, ring.Epoch{Generation: 1, Number: 3}
 		for p, e := range []ring.Epoch{second, second, third} {

@@ -17,6 +17,9 @@ const Base = "0.9.0"
 // Unknown is the version of a program that was built outside a git clone, or with -buildvcs=false.
 const Unknown = Base + "+dev"
 
+// UpgradeStep tells an operator what to do about a member that runs a release older than 0.8.
+const UpgradeStep = "stop all members and then start the new release, or upgrade to 0.8 first (docs/upgrading.md)"
+
 const modulePath = "github.com/ringd/ringd"
 
 // String returns the version of the running program.

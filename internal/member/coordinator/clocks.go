@@ -20,8 +20,6 @@ import (
 const (
 	// clocksEvery is how often the clocks are compared. Each second, gossip reads the clock of one other member.
 	clocksEvery = time.Second
-	// gossipedClockWithin is how long a starting member waits for clock readings that it can get only through gossip.
-	gossipedClockWithin = 5 * time.Second
 )
 
 // TimeOfDay estimates the time from the clocks of all members. Every part of a member that acts at
@@ -83,11 +81,7 @@ func (t *TimeOfDay) checked(r quorum.Result, err error) (quorum.Result, error) {
 
 // Learn makes the first estimate of the time, by comparing this member's clock with those of the other members.
 func (t *TimeOfDay) Learn(ctx context.Context) {
-	awaitsGossip := t.node.AskClocks(ctx)
-	ctx, cancel := context.WithTimeout(ctx, gossipedClockWithin)
-	defer cancel()
-	for awaitsGossip && t.node.Clocks().Clocks == 1 && clock.Sleep(ctx, clocksEvery/10) {
-	}
+	t.node.AskClocks(ctx)
 	t.renew()
 }
 

@@ -308,11 +308,6 @@ func (c *Coordinator) Up(id ring.MemberID) bool {
 // Reaches reports whether id is this member, or another one that is up.
 func (c *Coordinator) Reaches(id ring.MemberID) bool { return id == c.self || c.Up(id) }
 
-// TakesOmittedValues implements quorum.Peers.
-func (c *Coordinator) TakesOmittedValues(id ring.MemberID) bool {
-	return c.peers.TakesOmittedValues(id)
-}
-
 // Latency implements quorum.Peers.
 func (c *Coordinator) Latency(now time.Time, id ring.MemberID) (mean, p95 time.Duration) {
 	l := c.latency.of(now, id)

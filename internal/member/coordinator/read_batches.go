@@ -58,7 +58,7 @@ func (c *Coordinator) beginBatch(
 		Self: c.self, Ring: clusterState.Ring, Type: t, Majority: reads[0].majority, BytesMax: reads[0].readBytesMax,
 		Reach: func(id ring.MemberID) (time.Duration, bool) {
 			latency := c.latency.of(now, id)
-			return latency.forReads(now, batchRead), c.Up(id) && c.peers.TakesReads(id)
+			return latency.forReads(now, batchRead), c.Up(id)
 		},
 	}, len(reads))
 	d := &batchDriver{c: c, reads: reads[:0], ended: ended, began: now, ring: clusterState.Ring, n: t.N, majority: reads[0].majority}

@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/base/yield"
@@ -37,8 +38,6 @@ type Config struct {
 	Proven bool
 	// Clock is the initial estimate of the cluster's time. Later estimates come through executor.Pool.SetClock.
 	Clock vnode.Clock
-	// WireMax is the highest version of the protocol between members that this member speaks.
-	WireMax int
 	// Memory has the sizes of the caches and the memtables.
 	Memory memory.Budget
 	// Gathered is vnode.Config.Gathered.
@@ -81,11 +80,6 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !c.knowsBlobFiles() { // --wire-max asks for a downgrade to a release that can't read blob files
-		if err := engine.InlineValues(ctx); err != nil {
-			return nil, errors.Join(err, engine.Close())
-		}
-	}
 	d := &Store{config: c, engine: engine, disk: newDiskMonitor(c.Dir.Path("."), c.Logger)}
 	if err := d.startVnodes(); err != nil {
 		return nil, errors.Join(err, engine.Close())
@@ -94,6 +88,9 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 }
 
 func (d *Store) startVnodes() (err error) {
+	if err := d.config.Dir.MarkSparseTrees(); err != nil {
+		return err
+	}
 	clusterState := d.config.Node.State()
 	if err := identifyStore(d.engine, d.config.Dir, clusterState, d.config.Node.StoreSeenAt(), d.config.Logger); err != nil {
 		return err
@@ -104,16 +101,13 @@ func (d *Store) startVnodes() (err error) {
 	d.readMetrics()
 	c := executor.DefaultConfig()
 	c.Vnode.Self = d.config.Dir.ID()
-	c.Vnode.Installed = d.forVnodes(clusterState)
+	c.Vnode.Installed = upkeep.ForVnodes(clusterState, d.config.Dir.ID())
 	c.Vnode.StartCount = d.config.Node.Starts()
 	c.Vnode.Proven = d.config.Proven
 	c.Vnode.MayBeRestored = d.config.Node.MayBeRestored()
 	c.Vnode.Random = randomUint64
 	c.Vnode.Clock = d.config.Clock
 	c.Vnode.Gathered = d.config.Gathered
-	if err := d.prepareDowngrade(c.Vnode); err != nil {
-		return err
-	}
 	c.CacheBytes = int(d.config.Memory.Records)
 	c.NewerState = d.config.CatchUp
 	c.Touched = d.config.Touched
@@ -204,7 +198,9 @@ func (d *Store) Vnodes() *executor.Pool { return d.pool }
 func (d *Store) Engine() *pebblestore.Store { return d.engine }
 
 // Follow passes a new cluster state to the vnodes.
-func (d *Store) Follow(clusterState *state.State) { d.pool.Install(d.forVnodes(clusterState)) }
+func (d *Store) Follow(clusterState *state.State) {
+	d.pool.Install(upkeep.ForVnodes(clusterState, d.config.Dir.ID()))
+}
 
 // Disk returns the state of the disk, and the size of the store. The size excludes space
 // preallocated for write-ahead logs, because plans and alarms use it to estimate how much data

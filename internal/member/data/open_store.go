@@ -4,7 +4,6 @@ import (
 	"context"
 	"hash/crc32"
 
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/ring"
@@ -32,10 +31,6 @@ func memtableBytes(budget, diskBytes uint64) uint64 {
 // It never exceeds disk_reserve_bytes, or a member would take writes that it can't compact.
 func compactionReserve(diskReserve, memtable int64) int64 {
 	return min(diskReserve/compactionShare+max(memtable-smallMemtableBytes, 0), diskReserve)
-}
-
-func (c Config) knowsBlobFiles() bool {
-	return state.CapabilitiesOf(uint32(c.WireMax)).Has(state.CapabilityBlobFiles)
 }
 
 // staggered returns a memtable size that is up to an eighth below the budget, depending on the
@@ -66,10 +61,6 @@ func openEngine(ctx context.Context, c Config) (*pebblestore.Store, error) {
 	o.ReserveBytes = func() int64 {
 		return compactionReserve(c.Node.State().Settings.DiskReserveBytes, int64(memtable))
 	}
-	knowsBlobFiles := c.knowsBlobFiles()
-	o.SeparatesValues = func() bool { return knowsBlobFiles && c.Node.State().Has(state.CapabilityBlobFiles) }
-	knowsRedo := state.Member{WireVersion: uint32(c.WireMax)}.Has(state.CapabilityRedoRecords)
-	o.Ingests = func() bool { return knowsRedo && c.Node.State().Has(state.CapabilityRedoRecords) }
 	o.RedoMark = c.Dir
 	type result struct {
 		store *pebblestore.Store

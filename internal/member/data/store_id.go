@@ -130,7 +130,6 @@ func markLost(
 ) (n int, err error) {
 	self := dir.ID()
 	installed := upkeep.ForVnodes(clusterState, self)
-	installed.SparseTrees = dir.HasSparseTrees()
 	for i := range uint32(clusterState.Ring.Partitions()) {
 		p, lost := ring.PartitionID(i), corrupt
 		if !hasName {

@@ -14,7 +14,7 @@ import (
 
 // A crash in between would look like the loss of the store.
 func TestDirectoryNamesTheStoreOnlyAfterItsSync(t *testing.T) {
-	c := configAt(t, wireWithRedo)
+	c := testConfig(t)
 	named := make(chan struct{})
 	var isNaming, isEarly atomic.Bool
 	o := pebblestore.DefaultOptions()

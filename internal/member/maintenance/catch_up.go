@@ -73,7 +73,7 @@ func (mr *Runner) catchUpWith(
 	x := handoff.NewConcurrentExchange(handoff.ExchangeConfig{
 		Partition: p, Self: mr.self, Peer: peer, SelfSlot: ownSlot, PeerSlot: peerSlot,
 		Replicas: r.Replicas(), FirstReplicas: r.FirstReplicas(), Leaves: replica.Leaves(r.Partitions()),
-		Whole: !clusterState.Has(state.CapabilityShed), SecondLook: catchUpRecheckAfter, Sending: mr.config.Sending,
+		SecondLook: catchUpRecheckAfter, Sending: mr.config.Sending,
 	})
 	if err := mr.transfers.runAt(ctx, r.Epoch(), p, x); err != nil {
 		return err

@@ -152,7 +152,6 @@ func (mr *Runner) Verify(ctx context.Context, what api.RepairScope, list bool, r
 			Copies:         copies,
 			Types:          upkeep.Holders(clusterState, p),
 			BucketType:     what.BucketType,
-			Whole:          !clusterState.Has(state.CapabilityShed),
 			SecondLook:     handoff.SecondLook,
 			DifferencesMax: most,
 			Throttle:       mr.throttle,

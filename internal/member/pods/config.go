@@ -6,7 +6,6 @@ import (
 
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/kube"
-	"github.com/ringd/ringd/internal/member/elastic"
 	"github.com/ringd/ringd/internal/member/stopcheck"
 	"github.com/ringd/ringd/internal/member/stoppolicy"
 	"github.com/ringd/ringd/ring"
@@ -23,10 +22,9 @@ type Config struct {
 	PollEvery time.Duration
 	StopTimes stoppolicy.StopDelays
 
-	Node    *cluster.Node
-	Elastic *elastic.Membership
-	Stops   *stopcheck.Checker
-	Logger  *slog.Logger
+	Node   *cluster.Node
+	Stops  *stopcheck.Checker
+	Logger *slog.Logger
 
 	// Ready returns the answer of /readyz.
 	Ready func() (string, error)

@@ -159,15 +159,8 @@ func (t *Terminator) carryOut(ctx context.Context, d stoppolicy.Decision, cluste
 	return nil
 }
 
-// beginLeave starts decommissioning this member, with a single raft command. If some members are too
-// old to know that command, it uses two steps instead: it stages the leave, and commits it.
+// beginLeave starts decommissioning this member, with a single raft command.
 func (t *Terminator) beginLeave(ctx context.Context) error {
-	if !t.config.Node.State().Has(state.CapabilityTurns) {
-		if why := t.config.Elastic.JoinOrLeave(ctx, state.Change{Leave: true}); why != "" {
-			return errors.New(why)
-		}
-		return nil
-	}
 	return t.config.Node.Change(ctx, func(s *state.State) (state.Command, error) {
 		leave, err := s.LeaveOf(t.config.Self)
 		return state.Command{Leave: &leave}, err

@@ -14,7 +14,6 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/member/stoppolicy"
-	"github.com/ringd/ringd/internal/monitor"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -25,13 +24,10 @@ const confirmWithin = 2 * time.Second
 
 // Config holds the dependencies of a Checker.
 type Config struct {
-	Self    ring.MemberID
-	Node    *cluster.Node
-	Monitor *monitor.Monitor
+	Self ring.MemberID
+	Node *cluster.Node
 	// Report returns this member's status, which other members request with ReportQuery.
 	Report func() stoppolicy.MemberStatus
-	// IsUp reports whether another member is reachable.
-	IsUp func(ring.MemberID) bool
 	// CheckServing returns an error while this member is starting or stopping.
 	CheckServing func() error
 }

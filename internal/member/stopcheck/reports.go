@@ -3,18 +3,16 @@ package stopcheck
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"maps"
 	"sync"
 
-	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/member/stoppolicy"
 	"github.com/ringd/ringd/ring"
 )
 
 // ReportQuery names the query with which a member asks another for its status. The
-// answer is a stoppolicy.MemberStatus in JSON. Only members with state.CapabilityTurns support it.
+// answer is a stoppolicy.MemberStatus in JSON.
 const ReportQuery = "turn"
 
 // RebuildSources returns the members that are up, and from which the data of the lost member can be rebuilt.
@@ -78,31 +76,9 @@ func (c *Checker) survey(
 }
 
 func (c *Checker) askForReport(ctx context.Context, other state.Member) (r stoppolicy.MemberStatus, err error) {
-	if other.Capabilities.Has(state.CapabilityTurns) {
-		answer, err := c.config.Node.Query(ctx, other.ID, []byte(ReportQuery))
-		if err == nil {
-			err = json.Unmarshal(answer, &r)
-		}
-		return r, err
+	answer, err := c.config.Node.Query(ctx, other.ID, []byte(ReportQuery))
+	if err == nil {
+		err = json.Unmarshal(answer, &r)
 	}
-	// For a member of an older release, derive the report from its monitor, which answers only while
-	// that member serves.
-	told, err := c.config.Monitor.ReportOf(ctx, other.ID)
-	if errors.Is(err, cluster.ErrNoQueries) {
-		return stoppolicy.MemberStatus{Serves: c.config.IsUp(other.ID)}, nil
-	}
-	return stoppolicy.MemberStatus{
-		Serves:      true,
-		Unreachable: told.GetUnreachable(),
-		Hinted:      partitionIDs(told.GetHinted()),
-		Incomplete:  partitionIDs(told.GetIncomplete()),
-	}, err
-}
-
-func partitionIDs(numbers []uint32) []ring.PartitionID {
-	ids := make([]ring.PartitionID, len(numbers))
-	for i, n := range numbers {
-		ids[i] = ring.PartitionID(n)
-	}
-	return ids
+	return r, err
 }

@@ -160,24 +160,16 @@ func (f DecisionInput) decideTurn() Decision {
 		return Decision{Wait, "it is not ready, or its own start is not yet recorded in the cluster state"}
 	case held:
 		return Decision{Stop, "it has the turn, and its fellow owners serve and have caught up"}
-	case f.State.Has(state.CapabilityTurns):
-		return Decision{Take, "its fellow owners serve and have caught up"}
 	}
-	if why := f.orderReason(); why != "" {
-		return Decision{Wait, why}
-	}
-	return Decision{
-		Stop, "its fellow owners serve and have caught up; there are no turns until all members are upgraded",
-	}
+	return Decision{Take, "its fellow owners serve and have caught up"}
 }
 
-// orderReason makes members stop one at a time, in the order of their names, when they can't use the
-// cluster-wide permit to stop (full disk, or rolling upgrade). It returns a reason to wait if an
-// earlier member is also terminating. A member with a full disk waits only for other such members.
+// orderReason makes members with full disks, which can't use the cluster-wide permit to stop, stop
+// in the order of their names. It returns a reason to wait if an earlier such member is also terminating.
 func (f DecisionInput) orderReason() string {
 	for _, m := range f.members() {
 		r := f.Reports[m.ID]
-		if m.Name < f.State.NameOf(f.Self) && r.Terminating && (r.DiskFull || !f.Reports[f.Self].DiskFull) {
+		if m.Name < f.State.NameOf(f.Self) && r.Terminating && r.DiskFull {
 			return m.Name + " is stopping too, and goes first"
 		}
 	}

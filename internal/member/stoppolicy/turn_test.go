@@ -84,7 +84,6 @@ func moving(m replica.Move) change {
 func TestDecide(t *testing.T) {
 	mine, other := []ring.PartitionID{0}, []ring.PartitionID{1, 999}
 	terminating, full := MemberStatus{Terminating: true}, MemberStatus{DiskFull: true}
-	older := member(e, func(m *state.Member) { m.Capabilities = state.CapabilitiesOf(7) })
 	leaving := member(b, func(m *state.Member) { m.Leaving = true })
 	for _, row := range []struct {
 		name    string
@@ -130,10 +129,6 @@ func TestDecide(t *testing.T) {
 		{"unready for a moment", []change{down(b)}, Wait, "not ready"},
 		{"broken", []change{broken, down(a), took(c, 2)}, StopNow, "does not serve"},
 		{"no cluster yet", []change{func(f *DecisionInput) { f.State.Ring, _ = ring.New(ring.Config{Partitions: 8, Replicas: 3}) }}, StopNow, "nothing yet"},
-
-		{"older members", []change{older, says(terminating, c)}, Stop, "no turns"},
-		{"older members, and two stop", []change{older, says(terminating, a)}, Wait, "a is stopping too"},
-		{"older members, and a fellow is down", []change{older, down(a)}, Wait, "a does not serve"},
 
 		{"all end", []change{place(AllEnd), leaving, down(a)}, StopNow, "no replicas"},
 		{"just dropped", []change{place(Dropped)}, Wait, "about to leave"},

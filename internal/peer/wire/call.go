@@ -11,13 +11,6 @@ func sizeOfCall(m replica.Call) int {
 	return traceBytes + callBytes + len(m.Service) + len(m.Key) + len(m.Method) + len(m.Body) + len(m.User)
 }
 
-func versionOfCall(m replica.Call) uint32 {
-	if m.Target == replica.TargetMessages {
-		return messagesSince
-	}
-	return callsSince
-}
-
 func packCall(m replica.Call) (*peerpb.Call, error) {
 	return &peerpb.Call{
 		Service:    []byte(m.Service),

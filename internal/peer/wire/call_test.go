@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"errors"
 	"math"
 	"slices"
 	"testing"
@@ -86,22 +85,6 @@ func goldenFrameOfCalls(t testing.TB) *peerpb.Frame {
 	}, false)
 }
 
-func TestFeedsAndCallsNeedVersion6(t *testing.T) {
-	for _, m := range []replica.Message{replica.Changes{}, replica.Call{}} {
-		env := &replica.Envelope{Message: m}
-		if old, present := describe(env.Message).CheckVersion(env.Message, 5), describe(env.Message).CheckVersion(env.Message, 6); !errors.Is(old, ErrUnsendable) || present != nil {
-			t.Errorf("%T: with version 5: %v; with version 6: %v", m, old, present)
-		}
-	}
-}
-
-func TestDeliveriesOfMessagesNeedVersion10(t *testing.T) {
-	m := replica.Call{Target: replica.TargetMessages}
-	if old, present := describe(m).CheckVersion(m, 9), describe(m).CheckVersion(m, 10); !errors.Is(old, ErrUnsendable) || present != nil {
-		t.Errorf("with version 9: %v; with version 10: %v", old, present)
-	}
-}
-
 // goldenFrameOfWaits has the messages and fields that version 7 adds to change feeds.
 func goldenFrameOfWaits(t testing.TB) *peerpb.Frame {
 	keys, stamp := []replica.Key{{Type: "orders", Bucket: "b\xff", Key: "k\x00"}}, replica.FeedStamp{Life: math.MaxUint64, Serial: 300}
@@ -113,12 +96,4 @@ func goldenFrameOfWaits(t testing.TB) *peerpb.Frame {
 		replica.AwaitChanges{Subjects: []replica.FeedSubject{1, 0xf1020304}, Heard: stamp, Hold: time.Second},
 		replica.AwaitChangesAnswer{Marks: []replica.FeedMark{{Subject: 1, Partition: 255}, {Subject: 2, Partition: replica.AnyPartition}}, Stamp: stamp},
 	}, false)
-}
-
-func TestWaitsAndCollectionsNeedVersion7(t *testing.T) {
-	for _, m := range []replica.Message{replica.Changes{Collection: "c/"}, replica.Digests{}, replica.AwaitChanges{}} {
-		if old, present := describe(m).CheckVersion(m, 6), describe(m).CheckVersion(m, 7); !errors.Is(old, ErrUnsendable) || present != nil {
-			t.Errorf("%T: with version 6: %v; with version 7: %v", m, old, present)
-		}
-	}
 }

@@ -98,16 +98,3 @@ func unpackScanVersionsAnswer(a *peerpb.ScanVersionsAnswer) (replica.ScanVersion
 		Objects: a.GetObjects(),
 	}, firstError(entriesErr, upToErr)
 }
-
-// ForVersion adapts m for a receiver that speaks the given protocol version. It only clears
-// StatusAnswer.HasKeyLog, if the receiver is too old to request the log of recently changed keys.
-func ForVersion(m replica.Message, version uint32) replica.Message {
-	if version >= keyLogSince {
-		return m
-	}
-	if status, ok := m.(replica.StatusAnswer); ok {
-		status.HasKeyLog = false
-		return status
-	}
-	return m
-}

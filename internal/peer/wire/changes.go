@@ -14,16 +14,6 @@ func positionBytes(p *replica.Position) int {
 	return positionFields + entryBytes*(len(p.Told)+len(p.Pass.Goal)) + len(p.Pass.Bucket) + len(p.Pass.Key)
 }
 
-// changesSince returns the version of the protocol that m needs. A request for one collection (keys
-// with a common prefix) needs a newer version, because an older member would list the whole bucket
-// instead.
-func changesSince(m replica.Changes) uint32 {
-	if m.Collection != "" {
-		return awaitSince
-	}
-	return callsSince
-}
-
 func sizeOfChanges(m replica.Changes) int {
 	return 3*nameBytes + len(m.Type) + len(m.Bucket) + len(m.Collection) + positionBytes(&m.From)
 }

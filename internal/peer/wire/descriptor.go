@@ -28,9 +28,6 @@ type Descriptor struct {
 	// applied marks an answer whose request has taken effect and is unsafe to repeat, such as a
 	// forwarded write. See Item.Fail.
 	applied bool
-	// since returns the first protocol version that supports the given request. If the function is nil,
-	// all versions do.
-	since func(replica.Message) uint32
 	// check, if set, returns an error if the message breaks a limit or an invariant. Both the
 	// sender and the receiver call it.
 	check func(replica.Message) error
@@ -86,18 +83,6 @@ func (d *Descriptor) sizeOf(m replica.Message) int {
 		return envelopeBytes
 	}
 	return envelopeBytes + d.size(m)
-}
-
-// CheckVersion returns ErrUnsendable if m is too new for a member that speaks the given version of the protocol.
-func (d *Descriptor) CheckVersion(m replica.Message, version uint32) error {
-	if d == nil || d.since == nil {
-		return nil
-	}
-	if needed := d.since(m); version < needed {
-		return fmt.Errorf("%w: the member speaks version %d of the protocol between members, but this request needs version %d: upgrade the member",
-			ErrUnsendable, version, needed)
-	}
-	return nil
 }
 
 // validate runs d.check on m. If the check fails, the error wraps the given sentinel:
@@ -188,7 +173,5 @@ func oneOf(answers ...replica.Message) (types []reflect.Type) {
 	}
 	return types
 }
-
-func version(n uint32) func(replica.Message) uint32 { return func(replica.Message) uint32 { return n } }
 
 func noBytes[M replica.Message](M) int { return 0 }

@@ -13,7 +13,6 @@
 //	packX, unpackX   translate to and from the generated type in peerpb
 //	appendX, parseX  write and read the bytes by hand instead, for the most frequent messages
 //	checkX           refuses a message that breaks a limit, at both the sender and the receiver
-//	xSince           returns the version of the protocol that the receiver needs
 //
 // Encoding fails with [ErrUnsendable], and decoding with [ErrMalformed]. No input causes a panic.
 package wire

@@ -11,25 +11,6 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-func forwardSince(m replica.Forward) uint32 {
-	if p := m.Write.Patch; p != nil && (p.Format != replica.MergePatch || m.Write.Step != nil) {
-		return jsonPatchesSince
-	}
-	if m.Write.KeepsRefusal {
-		return refusalsSince
-	}
-	if m.Write.Patch != nil || m.Write.IfExists || m.Write.Step != nil || m.Write.Since != 0 {
-		return writeFieldsSince
-	}
-	if m.Write.Mirrored != nil {
-		return mirroredSince
-	}
-	if m.Write.Confirm || m.Write.Repeated {
-		return strictSince
-	}
-	return 0
-}
-
 func sizeOfForward(m replica.Forward) int { return traceBytes + writtenBytes(&m.Write) }
 
 func packForward(m replica.Forward) (*peerpb.Forward, error) { return packWrite(&m.Write) }

@@ -28,9 +28,6 @@ func AppendToFrame(frame []byte, it *Item, now time.Time) ([]byte, error) {
 	return field.end(b), nil
 }
 
-// AppendWhole appends an envelope to a frame. The envelope must already be encoded, by AppendItem.
-func AppendWhole(frame, envelope []byte) []byte { return appendBytes(frame, frameEnvelope, envelope) }
-
 // AppendPiece appends the next piece of an encoded envelope to an empty frame. rest is the number
 // of bytes that follow in later pieces.
 func AppendPiece(frame, data []byte, rest int) []byte {

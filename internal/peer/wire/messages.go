@@ -9,17 +9,9 @@ import (
 var descriptors = []Descriptor{
 	{codec: byHand[peerpb.Read](sizeOfRead, appendRead, parseRead), answers: oneOf(replica.ReadAnswer{})},
 	{codec: byHand[peerpb.ReadAnswer](sizeOfReadAnswer, appendReadAnswer, parseReadAnswer)},
-	{
-		codec:   byHand[peerpb.Store](sizeOfStore, appendStore, parseStore),
-		answers: oneOf(replica.StoreAnswer{}),
-		since:   on(storeSince),
-	},
+	{codec: byHand[peerpb.Store](sizeOfStore, appendStore, parseStore), answers: oneOf(replica.StoreAnswer{})},
 	{codec: byHand[peerpb.StoreAnswer](noBytes, appendStoreAnswer, parseStoreAnswer)},
-	{
-		codec:   generated(sizeOfForward, packForward, unpackForward),
-		answers: oneOf(replica.ForwardAnswer{}),
-		since:   on(forwardSince),
-	},
+	{codec: generated(sizeOfForward, packForward, unpackForward), answers: oneOf(replica.ForwardAnswer{})},
 	{codec: generated(sizeOfForwardAnswer, packForwardAnswer, unpackForwardAnswer), applied: true},
 	{codec: generated(sizeOfList, packList, unpackList), answers: oneOf(replica.ListAnswer{}), check: on(checkList)},
 	{codec: generated(sizeOfListAnswer, packListAnswer, unpackListAnswer)},
@@ -32,14 +24,12 @@ var descriptors = []Descriptor{
 	{
 		codec:   generated(sizeOfKeyRanges, packKeyRanges, unpackKeyRanges),
 		answers: oneOf(replica.RangesAnswer{}),
-		since:   version(rangesSince),
 		check:   on(checkKeyRanges),
 	},
 	{codec: generated(sizeOfKeyRangesAnswer, packKeyRangesAnswer, unpackKeyRangesAnswer)},
 	{
 		codec:   generated(sizeOfMemberScan, packMemberScan, unpackMemberScan),
 		answers: oneOf(replica.MemberPage{}),
-		since:   version(memberScanSince),
 		check:   on(checkMemberScan),
 	},
 	{codec: generated(sizeOfMemberPage, packMemberPage, unpackMemberPage)},
@@ -47,7 +37,6 @@ var descriptors = []Descriptor{
 	{
 		codec:   generated(sizeOfFindNew, packFindNew, unpackFindNew),
 		answers: oneOf(replica.FindNewAnswer{}),
-		since:   version(findNewSince),
 		check:   on(checkFindNew),
 	},
 	{codec: generated(sizeOfFindNewAnswer, packFindNewAnswer, unpackFindNewAnswer), check: on(checkFindNewAnswer)},
@@ -56,14 +45,12 @@ var descriptors = []Descriptor{
 	{
 		codec:   generated(sizeOfPrepare, packPrepare, unpackPrepare),
 		answers: oneOf(replica.Promise{}, replica.Outbid{}),
-		since:   version(strictSince),
 		check:   on(checkPrepare),
 	},
 	{codec: generated(sizeOfPromise, packPromise, unpackPromise), check: on(checkPromise)},
 	{
 		codec:   byHand[peerpb.Accept](sizeOfAccept, appendAccept, parseAccept),
 		answers: oneOf(replica.Accepted{}, replica.Outbid{}),
-		since:   on(acceptSince),
 		check:   on(checkAccept),
 	},
 	{codec: empty[replica.Accepted, peerpb.Accepted]()},
@@ -71,31 +58,24 @@ var descriptors = []Descriptor{
 	{
 		codec:   generated(sizeOfReads, packReads, unpackReads),
 		answers: oneOf(replica.ReadsAnswer{}),
-		since:   version(ReadsSince),
 		check:   on(checkReads),
 	},
 	{codec: generated(sizeOfReadsAnswer, packReadsAnswer, unpackReadsAnswer)},
-	{codec: empty[replica.Ping, peerpb.Ping](), answers: oneOf(replica.PingAnswer{}), since: version(pingSince)},
+	{codec: empty[replica.Ping, peerpb.Ping](), answers: oneOf(replica.PingAnswer{})},
 	{codec: generated(noBytes, packPingAnswer, unpackPingAnswer), check: on(checkPingAnswer)},
 
 	// Change feeds and services.
-	{
-		codec:   generated(sizeOfChanges, packChanges, unpackChanges),
-		answers: oneOf(replica.ChangesAnswer{}),
-		since:   on(changesSince),
-	},
+	{codec: generated(sizeOfChanges, packChanges, unpackChanges), answers: oneOf(replica.ChangesAnswer{})},
 	{codec: generated(sizeOfChangesAnswer, packChangesAnswer, unpackChangesAnswer)},
 	{
 		codec:   generated(sizeOfDigests, packDigests, unpackDigests),
 		answers: oneOf(replica.DigestsAnswer{}),
-		since:   version(awaitSince),
 		check:   on(checkDigests),
 	},
 	{codec: generated(sizeOfDigestsAnswer, packDigestsAnswer, unpackDigestsAnswer)},
 	{
 		codec:   generated(sizeOfAwaitChanges, packAwaitChanges, unpackAwaitChanges),
 		answers: oneOf(replica.AwaitChangesAnswer{}),
-		since:   version(awaitSince),
 		check:   on(checkAwaitChanges),
 		held:    true,
 	},
@@ -103,19 +83,11 @@ var descriptors = []Descriptor{
 		codec: generated(sizeOfAwaitChangesAnswer, packAwaitChangesAnswer, unpackAwaitChangesAnswer),
 		check: on(checkAwaitChangesAnswer),
 	},
-	{
-		codec:   generated(sizeOfCall, packCall, unpackCall),
-		answers: oneOf(replica.CallAnswer{}),
-		since:   on(versionOfCall),
-	},
+	{codec: generated(sizeOfCall, packCall, unpackCall), answers: oneOf(replica.CallAnswer{})},
 	{codec: generated(sizeOfCallAnswer, packCallAnswer, unpackCallAnswer), applied: true},
 
 	// Redis' commands.
-	{
-		codec:   generated(sizeOfRedisBatch, packRedisBatch, unpackRedisBatch),
-		answers: oneOf(replica.RedisAnswer{}),
-		since:   version(redisSince),
-	},
+	{codec: generated(sizeOfRedisBatch, packRedisBatch, unpackRedisBatch), answers: oneOf(replica.RedisAnswer{})},
 	{codec: generated(sizeOfRedisAnswer, packRedisAnswer, unpackRedisAnswer), applied: true},
 
 	// Replication between sites.
@@ -123,40 +95,34 @@ var descriptors = []Descriptor{
 		codec:   generated(sizeOfExportLog, packExportLog, unpackExportLog),
 		answers: oneOf(replica.ExportAnswer{}),
 		bulk:    true,
-		since:   version(sitesSince),
 	},
 	{
 		codec:   generated(sizeOfExportRange, packExportRange, unpackExportRange),
 		answers: oneOf(replica.ExportAnswer{}),
 		bulk:    true,
-		since:   version(sitesSince),
 	},
 	{codec: generated(sizeOfExportAnswer, packExportAnswer, unpackExportAnswer), check: on(checkExportAnswer)},
 	{
 		codec:   generated(sizeOfListCell, packListCell, unpackListCell),
 		answers: oneOf(replica.ListCellAnswer{}),
 		bulk:    true,
-		since:   version(sitesSince),
 	},
 	{codec: generated(sizeOfListCellAnswer, packListCellAnswer, unpackListCellAnswer)},
 	{
 		codec:   generated(sizeOfImport, packImport, unpackImport),
 		answers: oneOf(replica.TransferAnswer{}),
 		bulk:    true,
-		since:   version(sitesSince),
 	},
 	{
 		codec:   generated(sizeOfAdoptGoal, packAdoptGoal, unpackAdoptGoal),
 		answers: oneOf(replica.AdoptGoalAnswer{}),
 		bulk:    true,
-		since:   version(sitesSince),
 	},
 	{codec: generated(sizeOfAdoptGoalAnswer, packAdoptGoalAnswer, unpackAdoptGoalAnswer)},
 	{
 		codec:   generated(sizeOfRevert, packRevert, unpackRevert),
 		answers: oneOf(replica.RevertAnswer{}),
 		bulk:    true,
-		since:   version(revertSince),
 	},
 	{codec: generated(sizeOfRevertAnswer, packRevertAnswer, unpackRevertAnswer)},
 
@@ -186,7 +152,6 @@ var descriptors = []Descriptor{
 		codec:   generated(noBytes, packChangedKeys, unpackChangedKeys),
 		answers: oneOf(replica.ChangedKeysAnswer{}),
 		bulk:    true,
-		since:   version(keyLogSince),
 		check:   on(checkChangedKeys),
 	},
 	{
@@ -197,7 +162,6 @@ var descriptors = []Descriptor{
 		codec:   generated(sizeOfScanVersions, packScanVersions, unpackScanVersions),
 		answers: oneOf(replica.ScanVersionsAnswer{}),
 		bulk:    true,
-		since:   version(keyLogSince),
 		check:   on(checkScanVersions),
 	},
 	{
@@ -215,7 +179,6 @@ var descriptors = []Descriptor{
 		codec:   generated(sizeOfDropBucket, packDropBucket, unpackDropBucket),
 		answers: oneOf(replica.DropBucketAnswer{}),
 		bulk:    true,
-		since:   version(dropSince),
 	},
 	{codec: generated(sizeOfDropBucketAnswer, packDropBucketAnswer, unpackDropBucketAnswer)},
 	{

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"errors"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -22,11 +21,4 @@ func goldenFrameOfNewKeys(t testing.TB) *peerpb.Frame {
 		replica.FindNew{Keys: []replica.Key{{Type: "default", Bucket: "b\xff", Key: "k\x00"}, {}}},
 		replica.FindNewAnswer{IsNew: []bool{false, true}},
 	}, false)
-}
-
-func TestFindNewNeedsVersion7(t *testing.T) {
-	m := replica.FindNew{}
-	if old, present := describe(m).CheckVersion(m, 6), describe(m).CheckVersion(m, 7); !errors.Is(old, ErrUnsendable) || present != nil {
-		t.Errorf("with version 6: %v; with version 7: %v", old, present)
-	}
 }

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/ringd/ringd/replica"
@@ -10,9 +9,6 @@ import (
 func TestPing(t *testing.T) {
 	ping, answer := replica.Ping{}, replica.PingAnswer{Unsynced: 1, LastSync: 2}
 	checkGolden(t, frameOf(t, []replica.Message{ping, answer}, false), "testdata/frame.v9-ping.hex")
-	if err := describe(ping).CheckVersion(ping, 8); !errors.Is(err, ErrUnsendable) {
-		t.Errorf("with version 8: %v", err)
-	}
 	b, err := AppendEnvelope(nil, replica.Envelope{ID: 1, Message: answer}, epoch0)
 	if err != nil {
 		t.Fatal(err)

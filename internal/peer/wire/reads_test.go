@@ -20,13 +20,6 @@ func TestGoldenFrameOfReads(t *testing.T) {
 	checkGolden(t, frameOf(t, messages, false), "testdata/frame.v8-reads.hex")
 }
 
-func TestReadsNeedVersion8(t *testing.T) {
-	m := replica.Reads{}
-	if old, present := describe(m).CheckVersion(m, 7), describe(m).CheckVersion(m, 8); !errors.Is(old, ErrUnsendable) || present != nil {
-		t.Errorf("with version 7: %v; with version 8: %v", old, present)
-	}
-}
-
 func TestMalformedReads(t *testing.T) {
 	for _, text := range []string{
 		`reads{bytes_max:1}`, `reads{keys:"\0\0" partitions:1 full:true}`, `reads{bytes_max:1 keys:"\0\0" full:true}`,

@@ -22,13 +22,6 @@ const (
 	storeAnswerLacks   = 3<<3 | varint
 )
 
-func storeSince(m replica.Store) uint32 {
-	if m.OmitsValues {
-		return OmitsValuesSince
-	}
-	return 0
-}
-
 func sizeOfStore(m replica.Store) int {
 	n := keyBytes(m.Key) + len(m.Object) + itemsBytes(m.Also) + entryBytes*len(m.Seen)
 	if m.Replaces != (replica.Predecessor{}) {

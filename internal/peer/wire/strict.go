@@ -33,13 +33,6 @@ func unpackPromise(m *peerpb.Promise) (replica.Promise, error) {
 	return replica.Promise{Object: nilIfEmpty(m.GetObject()), HasClosed: m.GetHasClosed()}, nil
 }
 
-func acceptSince(m replica.Accept) uint32 {
-	if m.IsOffer {
-		return offersSince
-	}
-	return strictSince
-}
-
 func checkAccept(m replica.Accept) error { return checkRegister(m.Object) }
 
 func sizeOfAccept(m replica.Accept) int { return keyBytes(m.Key) + len(m.Object) }

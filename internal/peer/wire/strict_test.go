@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"errors"
 	"math"
 	"testing"
 
@@ -51,49 +50,4 @@ func goldenFrame6(t testing.TB) *peerpb.Frame {
 		replica.Forward{Write: replica.Write{Key: key, Confirm: true, Repeated: true}},
 		replica.ForwardAnswer{Result: replica.WriteResult{Object: registerWith(1<<40, 1)}},
 	}, false)
-}
-
-// Requests for strict keys are not sent to a member of version 5. It would mistake a write with Confirm for a put of an
-// empty value.
-func TestStrictRequestsNeedVersion6(t *testing.T) {
-	for _, m := range []replica.Message{
-		replica.Prepare{},
-		replica.Accept{},
-		replica.Forward{Write: replica.Write{Confirm: true}},
-		replica.Forward{Write: replica.Write{Repeated: true}},
-	} {
-		env := &replica.Envelope{Message: m}
-		if old, present := describe(env.Message).CheckVersion(env.Message, 5), describe(env.Message).CheckVersion(env.Message, 6); !errors.Is(old, ErrUnsendable) || present != nil {
-			t.Errorf("%+v: with version 5: %v; with version 6: %v", m, old, present)
-		}
-	}
-}
-
-// A member of version 7 would store a patch as the value, and would ignore IfExists, Since and the step of a transaction.
-func TestPatchesNeedVersion8(t *testing.T) {
-	for _, w := range []replica.Write{{Patch: &replica.Patch{}}, {IfExists: true}, {Since: 1}, {Step: &replica.Step{}}} {
-		m := replica.Forward{Write: w}
-		if old, present := describe(m).CheckVersion(m, 7), describe(m).CheckVersion(m, 8); !errors.Is(old, ErrUnsendable) || present != nil {
-			t.Errorf("%+v: with version 7: %v; with version 8: %v", w, old, present)
-		}
-	}
-}
-
-// A member of version 9 would take any patch for a merge patch, and would stage a patch as the value.
-func TestJSONPatchesNeedVersion10(t *testing.T) {
-	for _, w := range []replica.Write{{Patch: &replica.Patch{Format: replica.JSONPatch}, KeepsRefusal: true}, {Patch: &replica.Patch{}, Step: &replica.Step{}}} {
-		m := replica.Forward{Write: w}
-		if old, present := describe(m).CheckVersion(m, 9), describe(m).CheckVersion(m, 10); !errors.Is(old, ErrUnsendable) || present != nil {
-			t.Errorf("%+v: with version 9: %v; with version 10: %v", w, old, present)
-		}
-	}
-}
-
-// An Accept with IsOffer is not sent to a member of version 6. It would ignore the flag, and overwrite its state
-// unconditionally.
-func TestOffersNeedVersion7(t *testing.T) {
-	env := &replica.Envelope{Message: replica.Accept{IsOffer: true}}
-	if old, present := describe(env.Message).CheckVersion(env.Message, 6), describe(env.Message).CheckVersion(env.Message, 7); !errors.Is(old, ErrUnsendable) || present != nil {
-		t.Errorf("with version 6: %v; with version 7: %v", old, present)
-	}
 }

@@ -24,7 +24,7 @@ func (c *Checker) Seal(k replica.Key, seen causal.Context) []byte {
 // rely on tombstones for that: dropping a bucket leaves none, and owners purge them.
 func (c *Checker) SealRead(k replica.Key, seen causal.Context, o, visible causal.Object) []byte {
 	seen.Absent = !visible.Live() && !o.IsRegister()
-	return c.Seal(k, quorum.ClientContext(c.member.State(), seen, o))
+	return c.Seal(k, quorum.ClientContext(seen, o))
 }
 
 // SealedName returns the name that binds sealed causal contexts to bucketType. If a type is deleted

@@ -213,7 +213,7 @@ func (scan *rangeScan) complete(ctx context.Context, entries []ordered.Entry) ([
 	confirmed := found[:0]
 	for i := range found {
 		f := &found[i]
-		f.Context = quorum.ClientContext(scan.service.member.State(), f.Context, f.Object)
+		f.Context = quorum.ClientContext(f.Context, f.Object)
 		f.Object = scan.service.check.Visible(f.key, f.Object)
 		if scan.query.Confirm(&entries[i], f.Object) {
 			f.term = entries[i].Term

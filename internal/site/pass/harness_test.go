@@ -82,7 +82,6 @@ func (w *world) site(name string, partitions int) *site {
 func (s *site) start(disk *simstore.Store) {
 	c := vnode.DefaultConfig()
 	c.Self, c.Ring, c.Random, c.BucketTypes = self, s.ring, rand.Uint64, map[string]replica.BucketType{shared.Name: shared}
-	c.SparseTrees = true
 	c.FetchesMax = 4
 	s.disk, s.vnodes = disk, vnode.NewExecutor(c)
 }

@@ -33,7 +33,7 @@ func variant(data crdt.Kind) replica.BucketType {
 
 func (k housekeepingSite) install(heardUpTo map[string]time.Time) {
 	e := vnode.DefaultConfig().Installed
-	e.Ring, e.SparseTrees, e.BucketTypes, e.HeardUpTo = k.ring, true, map[string]replica.BucketType{shared.Name: k.of}, heardUpTo
+	e.Ring, e.BucketTypes, e.HeardUpTo = k.ring, map[string]replica.BucketType{shared.Name: k.of}, heardUpTo
 	k.vnodes.Step(k.now, []vnode.Event{e}, k.disk)
 }
 

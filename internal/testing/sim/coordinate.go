@@ -198,9 +198,6 @@ func (m *member) viewOf(typeName string, p ring.PartitionID, o replica.Options, 
 	return v
 }
 
-// TakesOmittedValues implements quorum.Peers.
-func (m *member) TakesOmittedValues(ring.MemberID) bool { return true }
-
 // Latency implements quorum.Peers.
 func (m *member) Latency(time.Time, ring.MemberID) (mean, p95 time.Duration) {
 	return m.w.upTo(time.Millisecond), 7500 * time.Microsecond

@@ -19,8 +19,8 @@ type feedWakeDriver struct {
 	board       *wake.Board
 	// hubAt and boardAt are the times for which a step is scheduled.
 	hubAt, boardAt time.Time
-	// isOld says that the process acts like an older release, and holds no requests.
-	isOld bool
+	// isFailing says that the process fails all requests to wait, so that readers have to poll it.
+	isFailing bool
 	// touched records when the process's vnodes last reported each change.
 	touched map[replica.Touched]time.Time
 }
@@ -41,7 +41,7 @@ func (m *member) waits() *feedWakeDriver {
 			m:           m,
 			incarnation: m.incarnation,
 			board:       wake.NewBoard(m.w.rng.Uint64()),
-			isOld:       m.w.chance(5),
+			isFailing:   m.w.chance(5),
 			touched:     make(map[replica.Touched]time.Time),
 		}
 		f.hub, m.w.feeds.waits[m] = wake.NewHub(f), f
@@ -71,9 +71,9 @@ func (m *member) noteTouched(all []replica.Touched) {
 }
 
 func (f *feedWakeDriver) await(from ring.MemberID, m replica.AwaitChanges, reply func(replica.Message)) {
-	if f.isOld {
+	if f.isFailing {
 		f.m.w.reach("feed: source that is polled")
-		reply(replica.Failure{Err: replica.Errorf(replica.KindUnavailable, "an older release")})
+		reply(replica.Failure{Err: replica.Errorf(replica.KindUnavailable, "the source holds no requests")})
 		return
 	}
 	f.board.Await(f.m.w.now, from, m, reply)

@@ -68,8 +68,6 @@ func (w *world) feed() replica.Feed {
 // installed returns what the member's vnodes know of its cluster state.
 func (m *member) installed() vnode.Installed {
 	at := upkeep.ForVnodes(m.state, m.id)
-	at.SparseTrees = m.hasSparseTrees()
-	at.MemberIndexes = !m.hasOlderPeers()
 	at.BucketTypes = maps.Clone(at.BucketTypes)
 	for name, t := range at.BucketTypes {
 		if t.Feed != (replica.Feed{}) {

@@ -5,10 +5,6 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// hasOlderPeers reports whether the member's vnodes act as if another member ran a release without
-// member-wide indexes. That changes with its starts, so indexes are converted in both directions.
-func (m *member) hasOlderPeers() bool { return (m.w.config.Seed+m.dir.Count)%3 == 0 }
-
 // harmIndexes sometimes puts the member-wide indexes back to what they were before the process
 // that has just ended. No object is lost, so this may happen to any number of members.
 func (m *member) harmIndexes() {

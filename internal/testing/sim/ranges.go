@@ -37,11 +37,7 @@ func (m *member) gather(env replica.Envelope, reply func(replica.Message)) {
 func (m *member) readRound(l *ordered.Listing, wanted int, deadline time.Time, done func(quorum.Result)) {
 	ask := l.Ask(wanted, m.w.now.UnixMilli())
 	v := m.viewOf(ask.Range.Type, ask.Partitions[0], majority, deadline)
-	newScan := quorum.NewScan
-	if m.w.chance(20) {
-		newScan = quorum.NewScanByPartition // as beside an older member
-	}
-	m.launch(newScan(v, ask), v, done)
+	m.launch(quorum.NewScan(v, ask), v, done)
 }
 
 // readStrictAsRange reads a strict key through a range that has only that key. The history counts it as a get.

@@ -29,7 +29,7 @@ type silentLoss struct {
 
 func (w *world) loseSilently() {
 	members := w.serving()
-	// Dense trees, which only clusters with release 0.2 have, can't verify their records.
+	// Dense trees, which releases up to 0.2 have stored, can't verify their records.
 	if w.endsWithLostBlocks() || w.config.Workloads == ManyMembers || w.mayHaveDenseTrees() || len(members) == 0 {
 		return
 	}

@@ -7,20 +7,20 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// hasSparseTrees reports whether the member's vnodes may omit entries from their Merkle trees. Some
-// runs disable this. Others toggle it at each start, so that sparse and dense trees are converted
-// into each other and compared.
-func (m *member) hasSparseTrees() bool {
+// keepsDenseTrees reports whether the member's vnodes have the Merkle trees of release 0.2. Some runs
+// keep them to the end. In others, each member converts them at its second start, so that dense trees
+// are also compared with sparse ones.
+func (m *member) keepsDenseTrees() bool {
 	switch m.w.config.Seed / 2 % 6 {
 	case 4:
-		return false
+		return true
 	case 5:
-		return m.dir.Count%2 == 0
+		return m.dir.Count < 2
 	}
-	return true
+	return false
 }
 
-// mayHaveDenseTrees reports whether hasSparseTrees is ever false in this run.
+// mayHaveDenseTrees reports whether keepsDenseTrees is ever true in this run.
 func (w *world) mayHaveDenseTrees() bool { return w.config.Seed/2%6 >= 4 }
 
 // treeLeaves returns the number of leaves in the run's Merkle trees. Some runs have very few. As in

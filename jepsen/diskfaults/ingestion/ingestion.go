@@ -33,7 +33,6 @@ func Interrupt(ctx context.Context, dataDir string, partitions uint32, isFlushed
 	o := pebblestore.DefaultOptions()
 	o.FS = disk
 	o.Logger = slog.New(slog.DiscardHandler)
-	o.SeparatesValues = func() bool { return true }
 	store, err := pebblestore.Open(datadir.StoreDir, o)
 	if err != nil {
 		return err

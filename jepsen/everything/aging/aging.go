@@ -140,7 +140,6 @@ func (a *Aged) actors(p ring.PartitionID, class int) (v causal.Vector) {
 // addActors adds the ended actors to the stored seen vectors: those of the classes n=Replicas and n=all.
 func (a *Aged) addActors(dir string) (err error) {
 	options := pebblestore.DefaultOptions()
-	options.SeparatesValues = func() bool { return true }
 	store, err := pebblestore.Open(filepath.Join(dir, datadir.StoreDir), options)
 	if err != nil {
 		return err

@@ -31,7 +31,6 @@ func Objects(dataDir string, rng *rand.Rand) (int, error) {
 
 func flip(dataDir string, rng *rand.Rand, chosen func(key []byte) bool) (n int, err error) {
 	o := pebblestore.DefaultOptions()
-	o.SeparatesValues = func() bool { return true }
 	store, err := pebblestore.Open(filepath.Join(dataDir, "store"), o)
 	if err != nil {
 		return 0, err

@@ -111,7 +111,6 @@ func LacksRecords(dataDir string, partitions int) ([]bool, error) {
 
 func openDamaged(dir string) (*pebblestore.Store, error) {
 	o := pebblestore.DefaultOptions()
-	o.SeparatesValues = func() bool { return true }
 	o.Fatal = func(string) {}
 	o.Logger = slog.New(slog.DiscardHandler)
 	return pebblestore.Open(dir, o)

@@ -75,7 +75,7 @@ func (g *Catalog) changedAfter(changes int) []*indexedType {
 }
 
 // indexesOf returns the indexes that a bucket type should have. Local copies serve the queries within
-// a collection, and those of members that run an older release.
+// a collection.
 func (g *Catalog) indexesOf(bucketType string) (ids []indexID) {
 	t := g.view.Types[bucketType]
 	if t.IsOrdered {
@@ -83,7 +83,7 @@ func (g *Catalog) indexesOf(bucketType string) (ids []indexID) {
 	}
 	for _, name := range t.Indexes {
 		ids = append(ids, indexID{bucketType: bucketType, name: name})
-		if t.Separator != "" || !g.view.MemberIndexes {
+		if t.Separator != "" {
 			ids = append(ids, indexID{bucketType: bucketType, name: name, isLocal: true})
 		}
 	}

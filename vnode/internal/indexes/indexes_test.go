@@ -18,7 +18,7 @@ var city = []string{"city"}
 
 // open loads the indexes of v, whose bucket type gets the given ones.
 func open(v *parttest.Vnode, names []string) *indexes.Indexes {
-	v.View.Types["t"] = view.BucketType{Class: parttest.Class, Indexes: names}
+	v.View.Types["t"] = view.BucketType{Class: parttest.Class, Indexes: names, Separator: "/"} // with local copies
 	group := indexes.NewCatalog(v.View, func() uint64 { return 0 })
 	group.Update()
 	ix := group.New(v.Batch)
@@ -126,7 +126,6 @@ func TestNewIndexIsNotEmptyBeforeTheVnodeHasFollowed(t *testing.T) {
 // A page that ended early without an error would count as the end of the index.
 func TestQueryThatSkipsTooManyEntriesIsRefused(t *testing.T) {
 	v := parttest.New(t)
-	v.View.MemberIndexes = true
 	ix := open(v, city)
 	foreign := memberindex.Share{Type: "t", Index: "city", Partition: v.Batch.ID + 1}.AppendKey(nil, "b", "name")
 	scan := func(_, _ []byte, yield func(key, value []byte) bool) error {

@@ -92,8 +92,8 @@ func (ix *Indexes) errBuilding(name string) error {
 		ix.view.Self, index, ix.batch.ID)
 }
 
-// After a member was downgraded, it queries single partitions before the others have built their local
-// copies again. A vnode then picks its entries out of the member-wide index, within these bounds.
+// A query of a single partition may find no local copy that is built. The vnode then
+// picks its entries out of the member-wide index, within these bounds.
 const (
 	pickedMax  = 8
 	skippedMax = 1 << 17

@@ -128,8 +128,7 @@ func MarkDoubted(b *storage.Batch, id ring.PartitionID) {
 	b.Set(records.PartitionKey(id, rootsRecord), (&roots{isDoubted: true}).append(nil))
 }
 
-// removeRoots deletes the records that mark the trees as sparse. Every key in the trees must have a
-// stored entry by now.
+// removeRoots deletes the records that mark the trees as sparse. The trees must be empty.
 func (t *Trees) removeRoots() {
 	t.batch.Delete(t.key(sparseRecord))
 	t.batch.Delete(t.key(rootsRecord))

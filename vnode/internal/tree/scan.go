@@ -26,10 +26,8 @@ type objectScan struct {
 	// updates both.
 	sums  *leafHashes
 	roots roots
-	// leaves is the set of Merkle tree leaves whose per-key entries the scan writes. If indexesAll is
-	// set, the scan writes those of every leaf.
-	leaves     leafSet
-	indexesAll bool
+	// leaves is the set of Merkle tree leaves whose per-key entries the scan writes.
+	leaves leafSet
 	// isRefuted is set at the end of the scan, if its result contradicts the stored root hashes or key counts.
 	isRefuted bool
 	// hasCorrupt says that the scan has met a corrupt record, which explains a wrong root hash.
@@ -38,8 +36,6 @@ type objectScan struct {
 
 // scanBytes bounds the size of the records in a page of a scan.
 const scanBytes = 256 << 10
-
-func (s *objectScan) indexes(at leafID) bool { return s.indexesAll || s.leaves.has(at) }
 
 func (s *objectScan) add(class int, leaf uint32, change root) {
 	s.sums.ofClass(class)[leaf] ^= change.sum
@@ -53,10 +49,9 @@ func (s *objectScan) hasPassed(id ring.PartitionID, k replica.Key) bool {
 }
 
 // beginScan begins a scan, and cancels any running one. The scan writes the missing per-key entries
-// of the given Merkle tree leaves, or of all leaves if the cluster state no longer allows leaving
-// entries out.
+// of the given Merkle tree leaves.
 func (t *Trees) beginScan(leaves leafSet) *objectScan {
-	s := &objectScan{sums: t.newSums(), leaves: leaves, indexesAll: !t.view.SparseTrees}
+	s := &objectScan{sums: t.newSums(), leaves: leaves}
 	s.next, _ = storage.DataRange(uint32(t.batch.ID))
 	t.sparse.scan = s
 	return s
@@ -188,7 +183,7 @@ func (t *Trees) countRecord(s *objectScan, r *scannedRecord) error {
 	leaf, hash := t.leafOf(r.key)
 	s.add(class, leaf, e.share(hash))
 	s.hasCorrupt = s.hasCorrupt || r.isCorrupt
-	if e.IsLive && s.indexes(t.leafID(class, leaf)) {
+	if e.IsLive && s.leaves.has(t.leafID(class, leaf)) {
 		t.setEntry(class, leaf, r.key, e)
 	}
 	return nil
@@ -309,7 +304,6 @@ func (t *Trees) endScan(s *objectScan) error {
 	sp.confirmedAt = t.view.Now
 	t.checkpointIfDue()
 	sp.indexed.addAll(s.leaves)
-	sp.isAllIndexed = sp.isAllIndexed || s.indexesAll
 	if isChanged {
 		t.TouchRoots()
 		t.group.SaveRoots() // save now, so that the answer to the request waits until the new roots are durable

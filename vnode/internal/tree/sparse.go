@@ -10,7 +10,7 @@ import (
 
 // With a tree entry, a put writes two records instead of one. Yet only an anti-entropy session that
 // has found a difference reads the entries. So a vnode makes its trees sparse, leaving most entries
-// out, once the cluster state allows it. The rules are:
+// out. The rules are:
 //
 //   - A deletion keeps its entry, because only the entry says whether the tree includes the key.
 //     Exactly-once increments keep theirs too. Each owner removes such keys at its own time, and
@@ -35,8 +35,7 @@ type sparseState struct {
 	isUnsaved bool
 
 	// indexed is the set of leaves in which every key has an up-to-date entry.
-	indexed      leafSet
-	isAllIndexed bool
+	indexed leafSet
 	// needed is the set of leaves that anti-entropy sessions have asked for. At reviewAt, Maintain
 	// removes all other leaves from sparseState.indexed.
 	needed   leafSet
@@ -65,18 +64,17 @@ func (t *Trees) IsSparse() bool { return t.sparse != nil }
 // lately. Call it before each request.
 func (t *Trees) Maintain() {
 	sp, v := t.sparse, t.view
-	if sp != nil && v.SparseTrees && !v.Now.Before(sp.reviewAt) {
+	if sp != nil && !v.Now.Before(sp.reviewAt) {
 		sp.indexed.keepOnly(sp.needed)
-		sp.isAllIndexed = false
 		sp.needed = nil
 		sp.reviewAt = v.Now.Add(t.group.config.IndexedFor)
 	}
 }
 
 // MayBecomeSparse reports whether it is time to call BecomeSparse: the trees still store an entry
-// for every key, the cluster state allows omitting entries, and any retry delay has passed.
+// for every key, and any retry delay has passed.
 func (t *Trees) MayBecomeSparse() bool {
-	return t.sparse == nil && t.view.SparseTrees && !t.view.Now.Before(t.denseUntil)
+	return t.sparse == nil && !t.group.config.StaysDense && !t.view.Now.Before(t.denseUntil)
 }
 
 // BecomeSparse stops storing an entry for every key, but deletes no entries. If it can't do so yet,
@@ -135,37 +133,14 @@ func (t *Trees) becomeSparse(mayLackEntries bool) error {
 	return nil
 }
 
-// MakeDense writes the missing entries for one page of objects. Once all objects have their
-// entries, it marks the trees as dense and reports true. Call it only while the cluster state does
-// not allow sparse trees.
-func (t *Trees) MakeDense() (isDone bool, _ error) {
-	sp := t.sparse
-	if sp == nil {
-		return true, nil
-	}
-	if !sp.isAllIndexed {
-		if sp.scan == nil {
-			t.beginScan(nil)
-		}
-		if err := t.scanPage(t.pages(1)); err != nil || !sp.isAllIndexed {
-			return false, err
-		}
-	}
-	t.removeRoots()
-	t.clearLog() // also deletes the saved leaf hashes, which a restart could no longer verify without the root hashes
-	t.SaveCursor(replica.ScanCursor{})
-	t.sparse = nil
-	return true, nil
-}
-
 // isIndexed reports whether every key in the given leaf has an up-to-date tree entry.
 func (t *Trees) isIndexed(at leafID) bool {
-	return t.sparse == nil || t.sparse.isAllIndexed || t.sparse.indexed.has(at)
+	return t.sparse == nil || t.sparse.indexed.has(at)
 }
 
 // keepsEntries reports whether a write has to store the entry of a live object in the leaf.
 func (t *Trees) keepsEntries(at leafID) bool {
-	return t.isIndexed(at) || (t.sparse.scan != nil && t.sparse.scan.indexes(at))
+	return t.isIndexed(at) || (t.sparse.scan != nil && t.sparse.scan.leaves.has(at))
 }
 
 // Invalidate marks the trees' hashes as possibly wrong, without reporting a loss. The vnode then
@@ -180,7 +155,6 @@ func (t *Trees) Invalidate() {
 	sp.scan = nil
 	t.sums = nil
 	sp.indexed = nil
-	sp.isAllIndexed = false
 	t.outdateSavedSums()
 	t.TouchRoots()
 }

@@ -21,15 +21,15 @@ var allLeaves = replica.LeafRange{To: 2}
 // owner is a vnode with Merkle trees.
 type owner struct {
 	*parttest.Vnode
-	leaves uint32
-	group  *tree.ExecutorState
-	trees  *tree.Trees
+	leaves  uint32
+	group   *tree.ExecutorState
+	trees   *tree.Trees
+	isDense bool
 }
 
 // newOwner returns an owner with trees of two leaves, and one key for each letter of names.
 func newOwner(t *testing.T, isSparse bool, names string) *owner {
-	o := &owner{Vnode: parttest.New(t), leaves: allLeaves.To}
-	o.View.SparseTrees = isSparse
+	o := &owner{Vnode: parttest.New(t), leaves: allLeaves.To, isDense: !isSparse}
 	o.load()
 	for _, name := range strings.Split(names, "") {
 		o.put(name)
@@ -38,7 +38,7 @@ func newOwner(t *testing.T, isSparse bool, names string) *owner {
 }
 
 func (o *owner) load() {
-	o.group = tree.NewExecutorState(o.View, tree.Config{Leaves: o.leaves, IndexedFor: time.Hour})
+	o.group = tree.NewExecutorState(o.View, tree.Config{Leaves: o.leaves, IndexedFor: time.Hour, StaysDense: o.isDense})
 	o.trees = o.group.New(o.Batch, o.History)
 	o.Must(errors.Join(o.trees.LoadSums(), o.trees.LoadRoots()))
 	o.Must(o.trees.BecomeSparse(false))
@@ -109,7 +109,6 @@ func TestScanCountsWritesBehindIt(t *testing.T) {
 func TestEmptiedVnodeDeletesItsCheckpoint(t *testing.T) {
 	const keys = 900
 	o := &owner{Vnode: parttest.New(t), leaves: 1024}
-	o.View.SparseTrees = true
 	o.load()
 	changeAll := func(before, after tree.Entry) {
 		for i := range keys {
@@ -181,19 +180,6 @@ func TestCheckOfADenseTreeFindsALostRecord(t *testing.T) {
 	o.Must(errors.Join(err, o.trees.RepairSums(m, &answer)))
 	o.Equal("lost keys", lost, []replica.Key{parttest.Key("c")})
 	o.Equal("roots", o.roots(), newOwner(t, false, "ab").roots())
-}
-
-func TestMakeDenseWritesAllEntries(t *testing.T) {
-	o := newOwner(t, true, "abcdefg")
-	o.View.SparseTrees = false
-	for range 2 {
-		_, err := o.trees.MakeDense()
-		o.Must(err)
-	}
-	o.Commit()
-	o.crash()
-	o.Equal("sparse", o.trees.IsSparse(), false)
-	o.Equal("roots", o.roots(), newOwner(t, false, "abcdefg").roots())
 }
 
 // Stores have these records, so they must never change.

@@ -29,6 +29,8 @@ const (
 type Config struct {
 	Leaves     uint32
 	IndexedFor time.Duration
+	// StaysDense is vnode.Config.KeepsDenseTrees.
+	StaysDense bool
 }
 
 // ExecutorState is what the trees of one executor's vnodes share.

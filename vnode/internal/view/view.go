@@ -21,11 +21,9 @@ type View struct {
 	// Types has the bucket types by name. It includes former types whose keys may still be stored.
 	Types map[string]BucketType
 	// These fields are documented in vnode.Installed.
-	BucketTypes   map[string]replica.BucketType
-	Moves         map[ring.PartitionID]replica.Move
-	HeardUpTo     map[string]time.Time
-	SparseTrees   bool
-	MemberIndexes bool
+	BucketTypes map[string]replica.BucketType
+	Moves       map[ring.PartitionID]replica.Move
+	HeardUpTo   map[string]time.Time
 
 	// Now is when the executor began its current work, by this process's clock. Compare it only
 	// with times of that clock.
