@@ -53,7 +53,7 @@ func TestStatusFields(t *testing.T) {
 	a.setMember("b", func(m *state.Member) { m.Gossip, m.HTTP, m.Zone, m.Weight, m.Starts = "h:2", "h:3", "z", 4, 6 })
 	a.setMember("d", func(m *state.Member) { m.Gone = true })
 	got := must(NewAdmin(a).Status(t.Context(), nil))
-	equal(t, "capabilities", got.Self.Capabilities, state.CapabilitiesOf(5).Names())
+	equal(t, "capabilities", got.Self.Capabilities, state.ReleaseCapabilities.Names())
 	equal(t, "liveness of d", must(NewAdmin(a).Members(t.Context(), nil)).Members[3].Liveness, ringdv1.Member_DEAD)
 	got.Members, got.Self.Capabilities = nil, nil
 	wantMessage(t, got, a.epochField()+fmt.Sprintf(`cluster_id:"c" version:%q partitions:8 replicas:3 has_owners:true wire_version:5

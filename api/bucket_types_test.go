@@ -130,7 +130,7 @@ func TestFeedRetention(t *testing.T) {
 	equal(t, "a feed with older members", status.Code(err), codes.FailedPrecondition)
 	a.state.Members = maps.Clone(a.state.Members)
 	for id, m := range a.state.Members {
-		m.Capabilities = m.Capabilities.With(state.CapabilityStrict).With(state.CapabilityFeeds)
+		m.Capabilities = state.ReleaseCapabilities
 		a.state.Members[id] = m
 	}
 	must(createType(t, a, hour))
@@ -152,7 +152,7 @@ func TestStrictBucketTypeOptions(t *testing.T) {
 	a := newAgreed(t)
 	a.state.Members = maps.Clone(a.state.Members)
 	for id, m := range a.state.Members {
-		m.Capabilities = m.Capabilities.With(state.CapabilityStrict)
+		m.Capabilities = state.ReleaseCapabilities
 		a.state.Members[id] = m
 	}
 	isRefused := func(err error, field string) {

@@ -57,7 +57,7 @@ func newAgreed(t *testing.T) *plannedMember {
 		slots = append(slots, []ring.MemberID{idOf("a"), idOf("b"), idOf("c")})
 	}
 	add := func(name string, role state.Role) {
-		a.apply(t, state.Command{AddMember: &state.AddMember{Member: state.Member{ID: idOf(name), Name: name, GRPC: "h:1", Weight: 1, Role: role, WireVersion: 5, Capabilities: state.CapabilitiesOf(5)}}})
+		a.apply(t, state.Command{AddMember: &state.AddMember{Member: state.Member{ID: idOf(name), Name: name, GRPC: "h:1", Weight: 1, Role: role, WireVersion: 5, Capabilities: state.ReleaseCapabilities}}})
 	}
 	for _, name := range []string{"a", "b", "c"} {
 		add(name, state.RoleStorage)

@@ -51,5 +51,5 @@ func (n *Node) Check() error {
 // checkFits returns an error if the member must not run in the cluster to which its directory belongs.
 func (n *Node) checkFits() error {
 	s := n.State()
-	return cmp.Or(n.checkRole(), s.CheckFitsAccounts(n.member()), s.CheckFitsBucketTypes(n.member()))
+	return cmp.Or(n.checkRole(), s.CheckFitsAccounts(n.member()), s.CheckFitsRelease(n.member()))
 }

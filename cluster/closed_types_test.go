@@ -12,7 +12,7 @@ func TestClosedTypeReopensAndItsSlowDeletionIsRefused(t *testing.T) {
 	t.Parallel()
 	const closedMax = 200 * time.Millisecond
 	h := newCluster(t, newFakeNet(), 1, func(c *Config) {
-		c.Capabilities = state.CapabilitiesOf(11)
+		c.Capabilities = state.ReleaseCapabilities
 		c.WireVersion = 11
 		c.reopenTypeAfter = closedMax
 	})[0]

@@ -180,7 +180,7 @@ func TestWhatProvesAFork(t *testing.T) {
 func TestDeletedTypeIsNoFork(t *testing.T) {
 	upgrade := startMember(memberID(1), 0, "m1:1")
 	upgrade.StartMember.WireVersion = 7
-	upgrade.StartMember.Capabilities = state.CapabilitiesOf(7)
+	upgrade.StartMember.Capabilities = state.ReleaseCapabilities
 	created := after(firstState(t), upgrade, create("b"))
 	deleted := after(created, state.Command{DeleteBucketType: &state.DeleteBucketType{Name: "b"}})
 	wantEqual(t, "a fork by the deletion", haveForked(created, deleted), false)

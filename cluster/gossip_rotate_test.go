@@ -75,7 +75,7 @@ func TestStagesUnderstandEachOther(t *testing.T) {
 		accepts := func(to, from *state.State) bool {
 			return slices.ContainsFunc(to.GossipKeys.Keyring(flag), func(key []byte) bool { return bytes.Equal(key, from.GossipKeys.Keyring(flag)[0]) })
 		}
-		s := must(firstState(t).Apply(state.Command{StartMember: &state.StartMember{ID: memberID(1), Nonce: "n", GRPC: "m1:1", Weight: 1, Capabilities: state.CapabilitiesOf(5)}}))
+		s := must(firstState(t).Apply(state.Command{StartMember: &state.StartMember{ID: memberID(1), Nonce: "n", GRPC: "m1:1", Weight: 1, Capabilities: state.ReleaseCapabilities}}))
 		for range 2 * state.KeyAlone {
 			step := state.Command{StepGossipKeys: &state.StepGossipKeys{From: s.GossipKeys.KeyStep, Key: newGossipKey()}}
 			next := must(state.Decode(must(must(s.Apply(step)).Encode())))

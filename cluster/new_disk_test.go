@@ -19,7 +19,7 @@ func TestWhoMayUseAConfirmation(t *testing.T) {
 	t.Parallel()
 	current := func(c *Config) {
 		c.WireVersion = 8
-		c.Capabilities = state.CapabilitiesOf(8)
+		c.Capabilities = state.ReleaseCapabilities
 		c.CheckCaller = func(ctx context.Context, name string) error {
 			if allowed, ok := ctx.Value(certifiedName{}).(string); ok && name != "" && name != allowed {
 				return errors.New("the certificate names another member")

@@ -84,7 +84,7 @@ func TestStartIsCountedOnce(t *testing.T) {
 	joined := h.node.State().Members[h.node.ID()]
 	want := state.Member{
 		ID: h.dir.ID(), Name: h.name, GRPC: h.addr, HTTP: h.addr + "1", Zone: "east", Weight: 7, Role: state.RoleGateway,
-		WireVersion: 5, Capabilities: state.CapabilitiesOf(5), JoinedAt: joined.JoinedAt,
+		WireVersion: 5, Capabilities: state.ReleaseCapabilities, JoinedAt: joined.JoinedAt,
 	}
 	wantEqual(t, "the member as it joins", joined, want)
 	leader, proposals := leads(h.node.State()), 0

@@ -72,8 +72,7 @@ func (g *gossip) liveReleases() map[ring.MemberID]string {
 	return out
 }
 
-// ErrNoQueries is returned by Query if the other member runs, but its release can't answer.
-// Up to release 0.6, ringctl recognizes it by the words "runs an earlier release".
+// ErrNoQueries is returned by Query if the other member runs, but does not know such calls.
 var ErrNoQueries = errors.New("the member runs an earlier release, which does not report its health")
 
 // Query passes query to the function Config.AnswerQuery of another member, and returns the result.

@@ -29,14 +29,6 @@ func (s *State) AccountsToExport() account.Set {
 }
 
 func (s *State) changeAccounts(c account.Change) error {
-	if err := s.checkAllHave(CapabilityAccounts, "without accounts"); err != nil {
-		return err
-	}
-	if c.LimitUser != nil || c.Import != nil && c.Import.From.HasLimits() {
-		if err := s.checkAllHave(CapabilityUserLimits, "without limits for users"); err != nil {
-			return err
-		}
-	}
 	if c.Import != nil && !c.Import.From.Revoked.IsZero() {
 		if err := s.checkAllHave(capabilityRevocations, "that can't revoke certificates"); err != nil {
 			return err
@@ -84,12 +76,6 @@ func (s *State) membersWhere(c Capability, has bool) string {
 // m can't enforce the cluster's accounts, or m relies on accounts that are off.
 func (s *State) CheckFitsAccounts(m Member) error {
 	switch enabled := s.AccountSet().Enabled; {
-	case s.Accounts != nil && !m.Capabilities.Has(CapabilityAccounts):
-		return replica.Errorf(replica.KindPrecondition,
-			"the cluster has accounts, and member %s runs a release without them: upgrade it", m.Name)
-	case s.AccountSet().HasLimits() && !m.Has(CapabilityUserLimits):
-		return replica.Errorf(replica.KindPrecondition,
-			"users have rate limits, and member %s runs a release without them: upgrade it", m.Name)
 	case enabled && !m.Capabilities.Has(CapabilityTLSOnly):
 		return replica.Errorf(replica.KindPrecondition,
 			"accounts are on, and member %s would accept connections without TLS: start it with --tls-dir, and without --tls-transition", m.Name)

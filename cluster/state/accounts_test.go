@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	enforcing   = Capabilities("").With(CapabilityTLSOnly).With(CapabilityAccounts)
+	enforcing   = Capabilities("").With(CapabilityTLSOnly).With(capabilityAccounts)
 	createAdmin = Command{ChangeAccounts: &account.Change{CreateUser: &account.CreateUser{Name: "root", Roles: []string{account.Admin}}}}
 )
 
@@ -82,9 +82,9 @@ func TestUserLimitsNeedEveryMember(t *testing.T) {
 	upgrade.StartMember.Capabilities = enforcing
 	for _, c := range []Command{limit, restore} {
 		_, err := s.Apply(c)
-		mustSay(t, err, "without limits for users")
+		mustSay(t, err, "first upgrade m1")
 		limited := mustApply(t, s, upgrade, c)
 		_, err = limited.Apply(restartWith(limited, 1, enforcing))
-		mustSay(t, err, "users have rate limits")
+		mustSay(t, err, "upgrade it")
 	}
 }

@@ -55,19 +55,6 @@ type Backups struct {
 	Accepted uint64 `json:"accepted,omitempty"`
 }
 
-// usesChecks reports whether b has a field set that requires CapabilityBackupChecks.
-func (b Backups) usesChecks() bool {
-	return b.Token != "" || b.Problem != "" || b.Accepted != 0 || b.Last.Name != "" || b.Last.Place != ""
-}
-
-// checkBackupsReadable returns an error if some member could not read s.Backups.
-func (s *State) checkBackupsReadable() error {
-	if !s.Backups.usesChecks() {
-		return nil
-	}
-	return s.checkAllHave(CapabilityBackupChecks, "that does not check its backups")
-}
-
 // Backup describes a backup that was verified by reading it back. Its times are from the clock of
 // the member that ran the backup.
 type Backup struct {
@@ -87,22 +74,6 @@ type Backup struct {
 // IsRunBy reports whether the given member holds the claim on the given backup run.
 func (b Backups) IsRunBy(run uint64, id ring.MemberID) bool {
 	return b.Run == run && b.Runner == id && !id.IsZero()
-}
-
-// CheckBackups returns an error of KindPrecondition if a member could not read the commands about
-// backups. Call it before proposing such a command: a member exits when it finds a command in the
-// log that it can't read.
-func (s *State) CheckBackups() error {
-	return s.checkAllHave(CapabilityBackups, "without scheduled backups")
-}
-
-// CheckBackupSettings is like CheckBackups, for new settings. It returns nil if the backup settings
-// have their defaults, which all members can read.
-func (s *State) CheckBackupSettings(to Settings) error {
-	if !to.changesBackups() {
-		return nil
-	}
-	return s.CheckBackups()
 }
 
 func (s Settings) changesBackups() bool {
@@ -137,7 +108,7 @@ type ClaimBackup struct {
 }
 
 func (s *State) claimBackup(c ClaimBackup) error {
-	if err := cmp.Or(s.CheckBackups(), s.CheckNotOut(c.ID)); err != nil {
+	if err := s.CheckNotOut(c.ID); err != nil {
 		return err
 	}
 	b := &s.Backups
@@ -161,7 +132,7 @@ func (s *State) claimBackup(c ClaimBackup) error {
 		b.Begun = c.At
 	}
 	b.Token = cmp.Or(b.Token, c.Token)
-	return s.checkBackupsReadable()
+	return nil
 }
 
 // ReportBackup reports the progress of a backup run. It is refused unless the member holds the claim.
@@ -204,7 +175,7 @@ func (s *State) reportBackup(c ReportBackup) error {
 	if c.HasEnded {
 		b.end(c.Error)
 	}
-	return s.checkBackupsReadable()
+	return nil
 }
 
 // end ends the latest run. The run has failed unless it has made a backup.
@@ -234,5 +205,5 @@ func (s *State) askBackup(c AskBackup) error {
 	if c.Accept {
 		s.Backups.Accepted = c.Run
 	}
-	return cmp.Or(s.CheckBackups(), s.checkBackupsReadable())
+	return nil
 }

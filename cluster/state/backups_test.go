@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// withBackups returns the state of three members that all have CapabilityBackups.
+// withBackups returns the state of three members that all run release 0.4.
 func withBackups(t *testing.T) *State {
 	s := ownedState(t, 3).clone()
 	for id, m := range s.Members {
-		m.Capabilities = CapabilitiesOf(8)
+		m.Capabilities = capabilitiesOf(8)
 		s.Members[id] = m
 	}
 	return s
@@ -79,7 +79,7 @@ func TestBackupsAndOlderMembers(t *testing.T) {
 	for _, c := range []Command{claimBy(1, old), {AskBackup: &AskBackup{Run: 1}}, {UpdateSettings: &keepAll}} {
 		mustRefuse(t, old, c, "first upgrade")
 		s := mustApply(t, upgraded, c)
-		mustRefuse(t, s, add(5), "scheduled backups")
+		mustRefuse(t, s, add(5), "upgrade it")
 		if decoded, err := Decode(encoded(t, s)); err != nil || decoded.Settings != s.Settings {
 			t.Errorf("the settings are not stored: %v", err)
 		}
@@ -97,7 +97,7 @@ func TestBackupTokensAndProblems(t *testing.T) {
 	mustRefuse(t, s, claim("a"), "first upgrade")
 	mustRefuse(t, s, Command{AskBackup: &AskBackup{Run: 1, Accept: true}}, "first upgrade")
 	for id, m := range s.Members {
-		m.Capabilities = CapabilitiesOf(9)
+		m.Capabilities = capabilitiesOf(9)
 		s.Members[id] = m
 	}
 	for _, step := range []struct {
@@ -121,6 +121,6 @@ func TestBackupTokensAndProblems(t *testing.T) {
 		if token != step.token || s.Backups.Problem != step.problem {
 			t.Errorf("%+v: the token was %q, and the problem is %q", step, token, s.Backups.Problem)
 		}
-		mustSay(t, s.CheckFitsBucketTypes(older), "checks its scheduled backups")
+		mustSay(t, s.CheckFitsRelease(older), "upgrade it")
 	}
 }

@@ -18,17 +18,7 @@ func (s *State) addBucketType(t replica.BucketType) error {
 	if _, ok := s.BucketTypes[t.Name]; ok {
 		return replica.Errorf(replica.KindPrecondition, "bucket type %q exists already", t.Name)
 	}
-	if t.Linearizable {
-		if err := s.checkAllHave(CapabilityStrict, "without strict bucket types"); err != nil {
-			return err
-		}
-	}
-	if t.Separator != "" {
-		if err := s.CheckAllHaveRanges(); err != nil {
-			return err
-		}
-	}
-	if err := cmp.Or(s.checkCanIndex(t), s.checkQuotas(t), s.prepareFeed(t)); err != nil {
+	if err := cmp.Or(checkQuotas(t), s.prepareFeed(t)); err != nil {
 		return err
 	}
 	s.BucketTypes[t.Name] = t
@@ -67,7 +57,7 @@ func (s *State) updateBucketType(was *replica.BucketType, t replica.BucketType) 
 		return replica.Errorf(replica.KindAborted, "bucket type %q has been changed since it was read: review it and try again",
 			t.Name)
 	}
-	if err := cmp.Or(s.checkCanIndex(t), s.checkQuotas(t), s.prepareFeed(t)); err != nil {
+	if err := cmp.Or(checkQuotas(t), s.prepareFeed(t)); err != nil {
 		return err
 	}
 	s.BucketTypes[t.Name] = t

@@ -1,23 +1,35 @@
 package state
 
 import (
-	"math"
 	"strings"
 	"testing"
 
 	"github.com/ringd/ringd/replica"
 )
 
+// capabilitiesOf returns the names that members of earlier releases have announced, by their wire version.
+func capabilitiesOf(wireVersion uint32) Capabilities {
+	all := Capabilities("compared,copies,data-types,moves,rates")
+	for name, since := range map[Capability]uint32{
+		"accounts": 5, "gossip-keys": 5, "shed": 5, "feeds": 6, "groups": 6, "strict-keys": 6, "wire-7": 7, "wire-8": 8, "w9": 9,
+	} {
+		if wireVersion >= since {
+			all = all.With(name)
+		}
+	}
+	return all
+}
+
 // saying returns the start of member n with a release that speaks a version of the protocol between members.
 func saying(s *State, n byte, wireVersion uint32) Command {
 	c := start(n, s.Members[memberID(n)].Starts, "again")
-	c.StartMember.WireVersion, c.StartMember.Capabilities = wireVersion, CapabilitiesOf(wireVersion)
+	c.StartMember.WireVersion, c.StartMember.Capabilities = wireVersion, capabilitiesOf(wireVersion)
 	return c
 }
 
 // TestCapabilitiesLeaveRoomForServices checks the 900 bytes that docs/services.md promises.
 func TestCapabilitiesLeaveRoomForServices(t *testing.T) {
-	all := CapabilitiesOf(math.MaxUint32).With(CapabilityTLSOnly).With(CapabilityExposed)
+	all := ReleaseCapabilities.With(CapabilityTLSOnly).With(CapabilityExposed)
 	if room := capabilitiesBytesMax - len(all); room < 900 {
 		t.Errorf("%q leave %d bytes", all, room)
 	}
@@ -26,10 +38,10 @@ func TestCapabilitiesLeaveRoomForServices(t *testing.T) {
 // TestUpgrade: the members speak what all of them speak, and do what all of them can do.
 func TestUpgrade(t *testing.T) {
 	s := mustApply(t, firstState(t), add(2), add(3))
-	expect := func(wireVersion uint32, shed bool) {
+	expect := func(wireVersion uint32, hasAccounts bool) {
 		t.Helper()
-		if s.WireVersion() != wireVersion || s.Has(CapabilityShed) != shed {
-			t.Errorf("they speak %d, and can shed: %v; want %d, %v", s.WireVersion(), s.Has(CapabilityShed), wireVersion, shed)
+		if s.WireVersion() != wireVersion || s.Has(capabilityAccounts) != hasAccounts {
+			t.Errorf("they speak %d, and have accounts: %v; want %d, %v", s.WireVersion(), s.Has(capabilityAccounts), wireVersion, hasAccounts)
 		}
 	}
 	s = mustApply(t, s, saying(s, 1, 5), saying(s, 2, 4), saying(s, 3, 4))
@@ -54,12 +66,6 @@ func TestUpgrade(t *testing.T) {
 }
 
 func TestCapabilities(t *testing.T) {
-	if got := CapabilitiesOf(4); got != "compared,copies,data-types,moves,rates" {
-		t.Errorf("the first release has %q", got)
-	}
-	if got := CapabilitiesOf(5); got != "accounts,compared,copies,data-types,gossip-keys,moves,rates,shed" {
-		t.Errorf("version 5 has %q", got)
-	}
 	if got := Capabilities("").Names(); got != nil {
 		t.Errorf("nothing has the names %q", got)
 	}
@@ -79,28 +85,20 @@ func TestCapabilities(t *testing.T) {
 }
 
 // Members of other releases compare these names, so they must never change.
-func TestCapabilitiesOfLaterVersions(t *testing.T) {
-	const version6 = "accounts,compared,copies,data-types,feeds,gossip-keys,groups,moves,rates,shed,strict-keys"
-	for version, want := range map[uint32]Capabilities{
-		6: version6,
-		7: version6 + ",wire-7",
-		8: version6 + ",wire-7,wire-8",
-		9: version6 + ",w9,wire-7,wire-8",
-	} {
-		if got := CapabilitiesOf(version); got != want {
-			t.Errorf("CapabilitiesOf(%d) = %q, want %q", version, got, want)
-		}
+func TestReleaseCapabilities(t *testing.T) {
+	if want := capabilitiesOf(11); ReleaseCapabilities != want {
+		t.Errorf("a member announces %q, want %q", ReleaseCapabilities, want)
 	}
 }
 
 func TestCapabilityFollowsFromWireVersion(t *testing.T) {
 	s := mustApply(t, firstState(t), add(2))
 	s = mustApply(t, s, saying(s, 1, 10), saying(s, 2, 9))
-	if s.Has(capabilityWire10) {
+	if s.Has(release06) {
 		t.Error("the cluster has the capability although a member speaks only version 9")
 	}
 	s = mustApply(t, s, saying(s, 2, 10))
-	if !s.Has(capabilityWire10) {
+	if !s.Has(release06) {
 		t.Error("the cluster lacks the capability although all members speak version 10")
 	}
 }
@@ -108,14 +106,14 @@ func TestCapabilityFollowsFromWireVersion(t *testing.T) {
 func TestTypeOfAServiceIsDeletedOnlyWhileItIsClosed(t *testing.T) {
 	s := mustApply(t, firstState(t), add(2))
 	withService := saying(s, 1, 11)
-	withService.StartMember.Capabilities = CapabilitiesOf(11).With(ServiceCapability("s", "t"))
+	withService.StartMember.Capabilities = capabilitiesOf(11).With(ServiceCapability("s", "t"))
 	s = mustApply(t, s, withService, saying(s, 2, 10))
 	s = mustApply(t, s, Command{CreateBucketType: bucketType("t", 1)})
 	closeType := Command{CloseBucketType: &CloseBucketType{Name: "t"}}
 	reopen := Command{CloseBucketType: &CloseBucketType{Name: "t", Reopen: true}}
 	mustSay(t, refusalOf(s, closeType), "first upgrade")
 	s = mustApply(t, s, saying(s, 2, 11), closeType)
-	mustSay(t, refusalOf(s, saying(s, 2, 10)), "is closed")
+	mustSay(t, refusalOf(s, saying(s, 2, 10)), "upgrade it")
 	mustSay(t, refusalOf(s, Command{DeleteBucketType: &DeleteBucketType{Name: "t"}}), `runs the service "s"`)
 	empty := Command{DeleteBucketType: &DeleteBucketType{Name: "t", EmptySince: s.ClosedTypes["t"]}}
 	mustSay(t, refusalOf(mustApply(t, s, reopen), empty), "may have been written")

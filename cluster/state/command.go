@@ -101,6 +101,9 @@ func (s *State) Apply(c Command) (*State, error) {
 		return nil, replica.Errorf(replica.KindUnavailable,
 			"the cluster has not begun yet: it is still being bootstrapped")
 	}
+	if err := s.CheckOldMembers(c); err != nil {
+		return s, err
+	}
 	next := s.clone()
 	next.Version++
 	if err := next.applyInPlace(c); err != nil {

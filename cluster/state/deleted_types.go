@@ -47,18 +47,10 @@ type TypeCleared struct {
 	By     ring.MemberID `json:"by"`
 }
 
-// CheckAllCanDrop returns an error of KindPrecondition that names the members without CapabilityDrop.
-func (s *State) CheckAllCanDrop() error {
-	return s.checkAllHave(CapabilityDrop, "that can't drop buckets or delete bucket types")
-}
-
 func (s *State) closeBucketType(c CloseBucketType) error {
 	if c.Reopen {
 		delete(s.ClosedTypes, c.Name)
 		return s.raiseEpoch()
-	}
-	if err := s.checkAllHave(CapabilityCloseTypes, "that can't close a bucket type"); err != nil {
-		return err
 	}
 	if err := s.checkDeletable(c.Name, true); err != nil {
 		return err
@@ -109,9 +101,6 @@ func (s *State) deleteBucketType(c DeleteBucketType) error {
 func (s *State) checkDeletable(name string, isEmpty bool) error {
 	if _, ok := s.BucketTypes[name]; !ok {
 		return replica.NoBucketType(name)
-	}
-	if err := s.CheckAllCanDrop(); err != nil {
-		return err
 	}
 	isOwnType := name == FeedGroupsType && s.BucketTypes[name].Linearizable
 	if name == replica.DefaultBucketType || isOwnType {

@@ -2,12 +2,6 @@ package state
 
 import "github.com/ringd/ringd/replica"
 
-// CheckPolls returns an error if some member does not support polling readers in a consumer group.
-// Such a member would reassign a reader's partitions between two polls.
-func (s *State) CheckPolls() error {
-	return s.checkAllHave(capabilityPolls, "in which the readers of a group can't poll")
-}
-
 // FeedGroupsType is the strict bucket type that stores the readers and positions of consumer
 // groups, and the cluster's other internal records. It is created with the first feed or
 // idempotency receipt.
@@ -18,9 +12,6 @@ const FeedGroupsType = replica.OwnType
 func (s *State) prepareFeed(t replica.BucketType) error {
 	if t.Feed == (replica.Feed{}) {
 		return nil
-	}
-	if err := s.checkAllHave(CapabilityFeeds, "without change feeds"); err != nil {
-		return err
 	}
 	switch groups, exists := s.BucketTypes[FeedGroupsType]; {
 	case t.Name == FeedGroupsType:

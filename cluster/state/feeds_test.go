@@ -24,18 +24,18 @@ func TestFeedExcludesOlderMembers(t *testing.T) {
 	s = mustApply(t, s, saying(s, 1, 6), saying(s, 2, 5))
 	for _, c := range []Command{setFeed(s, "default", someFeed), {CreateBucketType: withFeed(*bucketType("new", 1), someFeed)}} {
 		_, err := s.Apply(c)
-		mustSay(t, err, "change feeds", "first upgrade "+someMember(2).Name)
+		mustSay(t, err, "first upgrade "+someMember(2).Name)
 	}
 
 	s = mustApply(t, s, saying(s, 2, 6))
 	for _, feed := range []replica.Feed{someFeed, {ID: someFeed.ID}} {
 		s = mustApply(t, s, setFeed(s, "default", feed))
 		_, err := s.Apply(saying(s, 2, 5))
-		mustSay(t, err, `"default"`, "change feed", "upgrade it")
+		mustSay(t, err, "upgrade it")
 		joiner := someMember(3)
-		joiner.Capabilities = CapabilitiesOf(5).With(CapabilityStrict)
+		joiner.Capabilities = capabilitiesOf(5).With(capabilityStrict)
 		_, err = s.Apply(Command{AddMember: &AddMember{Member: joiner}})
-		mustSay(t, err, "change feed", "upgrade it")
+		mustSay(t, err, "upgrade it")
 	}
 }
 

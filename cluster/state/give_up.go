@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -80,7 +81,7 @@ func (s *State) PlanGiveUp(id ring.MemberID, successor *Member, isUp func(ring.M
 			"a person has staged changes of %s: ringctl commit, or ringctl abort", byPerson)
 	}
 	next.Staged = nil
-	if err := next.stageGiveUp(*c); err != nil {
+	if err := cmp.Or(s.CheckOldMembers(Command{GiveUp: c}), next.stageGiveUp(*c)); err != nil {
 		return Command{}, err
 	}
 	from, err := next.Planned()
@@ -140,9 +141,6 @@ func (s *State) stageGiveUp(c GiveUp) error {
 	m, ok := s.Members[c.ID]
 	if !ok || m.Starts != c.Starts {
 		return replica.Errorf(replica.KindAborted, "member %s has restarted, or was already removed", s.NameOf(c.ID))
-	}
-	if err := s.checkAllHave(CapabilityGiveUp, "that can't remove lost members automatically"); err != nil {
-		return err
 	}
 	s.GivenUp++
 	changes := map[ring.MemberID]Change{c.ID: {Remove: true}}

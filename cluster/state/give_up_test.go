@@ -15,7 +15,7 @@ func currentState(t *testing.T, n byte) *State {
 		s = mustApply(t, s, add(i))
 	}
 	for id, m := range s.Members {
-		m.Capabilities = CapabilitiesOf(8)
+		m.Capabilities = capabilitiesOf(8)
 		s.Members[id] = m
 	}
 	return mustApply(t, s, commit(t, s))
@@ -24,7 +24,7 @@ func currentState(t *testing.T, n byte) *State {
 // successorOf returns member 9, with the name of member n.
 func successorOf(n byte) *Member {
 	m := someMember(9)
-	m.Name, m.Capabilities = someMember(n).Name, CapabilitiesOf(8)
+	m.Name, m.Capabilities = someMember(n).Name, capabilitiesOf(8)
 	return &m
 }
 
@@ -59,7 +59,7 @@ func TestPlanGiveUp(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := mustApply(t, s, Command{StartMember: &StartMember{ID: memberID(3), Nonce: "n", GRPC: "h:1", Weight: 1, Capabilities: CapabilitiesOf(8)}}).Apply(command); replica.KindOf(err) != replica.KindAborted {
+			if _, err := mustApply(t, s, Command{StartMember: &StartMember{ID: memberID(3), Nonce: "n", GRPC: "h:1", Weight: 1, Capabilities: capabilitiesOf(8)}}).Apply(command); replica.KindOf(err) != replica.KindAborted {
 				t.Errorf("after the member has started again: %v", err)
 			}
 			if _, err := mustApply(t, s, change(1, Change{Weight: 2})).Apply(command); replica.KindOf(err) != replica.KindAborted {
@@ -74,7 +74,7 @@ func TestPlanGiveUp(t *testing.T) {
 			if named, _ := s.MemberNamed("m3"); c.successor != nil && (named.ID != c.successor.ID || !named.Placed) {
 				t.Errorf("the name belongs to %+v", named)
 			}
-			mustSay(t, s.CheckFitsBucketTypes(someMember(7)), "upgrade it")
+			mustSay(t, s.CheckFitsRelease(someMember(7)), "upgrade it")
 		})
 	}
 }

@@ -89,9 +89,6 @@ type StepGossipKeys struct {
 }
 
 func (s *State) stepGossipKeys(c StepGossipKeys) error {
-	if err := s.CheckKeepsGossipKeys(); err != nil {
-		return err
-	}
 	k := &s.GossipKeys
 	switch {
 	case k.KeyStep != c.From:
@@ -112,29 +109,17 @@ func (s *State) stepGossipKeys(c StepGossipKeys) error {
 	return k.check()
 }
 
-// CheckKeepsGossipKeys returns an error of KindPrecondition unless all members can take their keys from the state.
-func (s *State) CheckKeepsGossipKeys() error {
-	return s.checkAllHave(CapabilityGossipKeys, "that can't rotate the gossip key")
-}
-
 // NeedsGossipKey reports whether the cluster should make a new key by itself: all members require
 // TLS, and the state has either no key or one that may have travelled without TLS.
 func (s *State) NeedsGossipKey() bool {
 	k := s.GossipKeys
-	return !k.Rotating() && (k.Rotation == 0 || k.Exposed) && s.Has(CapabilityTLSOnly) && s.Has(CapabilityGossipKeys)
+	return !k.Rotating() && (k.Rotation == 0 || k.Exposed) && s.Has(CapabilityTLSOnly) && s.Has(capabilityGossipKeys)
 }
 
-// shareGossipKeys is called for a member that joins or starts. It refuses a member that can't use
-// the keys, and marks them as exposed if the member does not require TLS.
-func (s *State) shareGossipKeys(m Member) error {
-	switch {
-	case s.GossipKeys.Rotation == 0:
-	case !m.Capabilities.Has(CapabilityGossipKeys):
-		return replica.Errorf(replica.KindPrecondition,
-			"the cluster keeps its gossip key itself, and member %s runs a release that can't use it: upgrade it",
-			m.Name)
-	case !m.Capabilities.Has(CapabilityTLSOnly):
+// shareGossipKeys is called for a member that joins or starts. It marks the keys as exposed if the
+// member does not require TLS.
+func (s *State) shareGossipKeys(m Member) {
+	if s.GossipKeys.Rotation != 0 && !m.Has(CapabilityTLSOnly) {
 		s.GossipKeys.Exposed = true
 	}
-	return nil
 }

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"fmt"
 	"hash/fnv"
 	"maps"
@@ -53,14 +52,14 @@ func (s *State) SharedTypes() []string {
 // sites. It must be applied before a vnode accepts that its data is lost. It is empty if nothing
 // needs to be recorded.
 func (s *State) LossOfAll() Command {
-	if types := s.SharedTypes(); len(types) > 0 && s.Has(CapabilityHistories) {
+	if types := s.SharedTypes(); len(types) > 0 && s.keepsHistories() {
 		return Command{NoteLoss: &NoteLoss{Types: types}}
 	}
 	return Command{}
 }
 
 func (s *State) noteLoss(types []string) error {
-	if err := cmp.Or(s.checkKeepsHistories(), s.raiseEpoch()); err != nil {
+	if err := s.raiseEpoch(); err != nil {
 		return err
 	}
 	for _, name := range types {
@@ -80,11 +79,10 @@ func (s *State) noteLoss(types []string) error {
 	return nil
 }
 
-// noteLossIfAble records a possible data loss like noteLoss, but does nothing while any member
-// lacks CapabilityHistories. It is for raft commands that older releases apply too, which must have
-// the same result on every member.
+// noteLossIfAble records a possible data loss like noteLoss, if s.keepsHistories. It is for commands
+// that release 0.3 has applied too.
 func (s *State) noteLossIfAble(types []string) error {
-	if len(types) == 0 || !s.Has(CapabilityHistories) {
+	if len(types) == 0 || !s.keepsHistories() {
 		return nil
 	}
 	return s.noteLoss(types)
@@ -102,7 +100,7 @@ func (s *State) beginHistory(bucketType string) {
 		}
 		origin = digest.Sum64() | 1
 	}
-	if origin != 0 && s.Has(CapabilityHistories) {
+	if origin != 0 && s.keepsHistories() {
 		s.editHistory(bucketType, func(h *History) { h.Origins = map[string]uint64{s.ClusterID: origin} })
 	}
 }
@@ -144,7 +142,7 @@ func (s *State) NewOrigins(bucketType string, theirs map[string]uint64) Command 
 			news[id] = theirs[id]
 		}
 	}
-	if len(news) == 0 || !s.BucketTypes[bucketType].IsShared() || !s.Has(CapabilityHistories) {
+	if len(news) == 0 || !s.BucketTypes[bucketType].IsShared() || !s.keepsHistories() {
 		return Command{}
 	}
 	return Command{NoteOrigins: &NoteOrigins{Type: bucketType, Origins: news}}
@@ -157,7 +155,7 @@ func (s *State) noteOrigins(c NoteOrigins) error {
 			h.Origins = news.Origins
 		})
 	}
-	return s.checkKeepsHistories()
+	return nil
 }
 
 func (s *State) editHistory(bucketType string, edit func(*History)) {
@@ -167,8 +165,4 @@ func (s *State) editHistory(bucketType string, edit func(*History)) {
 		s.Histories = make(map[string]History)
 	}
 	s.Histories[bucketType] = h
-}
-
-func (s *State) checkKeepsHistories() error {
-	return s.checkAllHave(CapabilityHistories, "that can't record the history of shared bucket types")
 }

@@ -10,7 +10,7 @@ import (
 func sharingState(t *testing.T, wireVersion uint32) *State {
 	s := joined(t, 4)
 	for id, m := range s.Members {
-		m.Capabilities = CapabilitiesOf(wireVersion)
+		m.Capabilities = capabilitiesOf(wireVersion)
 		s.Members[id] = m
 	}
 	link := linkCommand(asItIs)
@@ -40,9 +40,9 @@ func TestLossesBeginANewHistory(t *testing.T) {
 		}
 	}
 	older := start(2, s.Members[memberID(2)].Starts, "x")
-	older.StartMember.Capabilities = CapabilitiesOf(7)
+	older.StartMember.Capabilities = capabilitiesOf(7)
 	_, err := s.Apply(older)
-	mustSay(t, err, "histories", "upgrade it")
+	mustSay(t, err, "upgrade it")
 }
 
 // An older member applies the same commands, and can't read a history.

@@ -14,7 +14,7 @@ type MoveHome struct {
 	Term      replica.HomeTerm `json:"term,omitzero"`
 	Handover  replica.Handover `json:"handover,omitzero"`
 	// Was is the Sharing on which the command is based. If the bucket type's Sharing differs, the
-	// command is refused with KindAborted. The field requires CapabilityTerms. If it is nil, the
+	// command is refused with KindAborted. If it is nil, the
 	// command only promotes or demotes this site, and Sharing.Term stays the same.
 	Was *replica.Sharing `json:"was,omitempty"`
 }
@@ -22,7 +22,7 @@ type MoveHome struct {
 func (s *State) moveHome(c MoveHome) error {
 	t, ok := s.BucketTypes[c.Name]
 	was := t.Sharing
-	switch tooOld := s.checkAllHave(CapabilityTerms, "that can't track moves of a bucket type's home site"); {
+	switch {
 	case !ok:
 		return replica.NoBucketType(c.Name)
 	case !t.IsShared() || !t.NeedsHome():
@@ -33,8 +33,6 @@ func (s *State) moveHome(c MoveHome) error {
 	case c.Was == nil:
 		c.Term = was.Term
 		c.Handover = replica.Handover{}
-	case tooOld != nil:
-		return tooOld
 	case *c.Was != was:
 		return replica.Errorf(replica.KindAborted, "the home of bucket type %q has changed meanwhile: try again",
 			c.Name)
@@ -54,10 +52,4 @@ func (s *State) moveHome(c MoveHome) error {
 	t.Sharing.Handover = c.Handover
 	s.BucketTypes[c.Name] = t
 	return nil
-}
-
-// usesTerms reports whether t records a home site's term or a handover of the home role. Only
-// members with CapabilityTerms can read these.
-func usesTerms(t replica.BucketType) bool {
-	return t.Sharing.Term != replica.HomeTerm{} || t.Sharing.Handover != replica.Handover{}
 }

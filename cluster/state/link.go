@@ -78,8 +78,7 @@ type FlowProgress struct {
 	CaughtUp time.Time `json:"caught_up,omitzero"`
 	Compared time.Time `json:"compared,omitzero"`
 	// RelayLag applies to a chain of sites A -> B -> C. For the flow from B to C, it is how far B
-	// lagged behind A at the time CaughtUp. If B has several such sources, the largest lag counts. It
-	// requires CapabilityRelayLag.
+	// lagged behind A at the time CaughtUp. If B has several such sources, the largest lag counts.
 	RelayLag time.Duration `json:"relay_lag,omitempty"`
 }
 

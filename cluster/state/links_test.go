@@ -27,7 +27,7 @@ func asItIs(*Link) {}
 func linkedState(t *testing.T) *State {
 	s := firstState(t)
 	for id, m := range s.Members {
-		m.Capabilities = CapabilitiesOf(7)
+		m.Capabilities = capabilitiesOf(7)
 		s.Members[id] = m
 	}
 	return mustApply(t, s, linkCommand(asItIs))

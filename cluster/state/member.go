@@ -153,7 +153,8 @@ func (s *State) addMember(m Member) error {
 // admit returns an error if m must not run in this cluster. It also marks the gossip keys as
 // exposed if m does not require TLS.
 func (s *State) admit(m Member) error {
-	return cmp.Or(s.shareGossipKeys(m), s.admitToAccounts(m), s.CheckFitsBucketTypes(m))
+	s.shareGossipKeys(m)
+	return cmp.Or(s.CheckFitsRelease(m), s.admitToAccounts(m))
 }
 
 // StartMember increments a member's start count, and updates its addresses and capabilities. It is

@@ -13,7 +13,7 @@ func startAs(s *State, wire uint32) Command {
 	starts := s.Members[memberID(1)].Starts
 	c := start(1, starts, string(rune('a'+starts)))
 	c.StartMember.WireVersion = wire
-	c.StartMember.Capabilities = CapabilitiesOf(wire)
+	c.StartMember.Capabilities = capabilitiesOf(wire)
 	return c
 }
 

@@ -3,7 +3,7 @@ package state
 import "github.com/ringd/ringd/replica"
 
 // checkQuotas returns an error if t has quotas that the cluster can't enforce.
-func (s *State) checkQuotas(t replica.BucketType) error {
+func checkQuotas(t replica.BucketType) error {
 	switch {
 	case t.Quotas == "":
 		return nil
@@ -13,5 +13,5 @@ func (s *State) checkQuotas(t replica.BucketType) error {
 	case t.Name == FeedGroupsType || t.Name == TimersType:
 		return replica.Invalid("bytes_max", "bucket type %q is internal to the cluster, and can't have a quota", t.Name)
 	}
-	return s.checkAllHave(CapabilityQuotas, "without quotas")
+	return nil
 }

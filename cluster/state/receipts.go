@@ -9,10 +9,5 @@ func (s *State) CheckKeepsReceipts() error {
 		return replica.Errorf(replica.KindPrecondition,
 			"can't store idempotency keys, because the bucket type %q is not strict: delete it, so that the cluster can create its own", t.Name)
 	}
-	return s.checkAllHave(CapabilityStrict, "without strict bucket types") // Apply would refuse to create the type
+	return s.CheckOldMembers(Command{CreateBucketType: new(replica.NewStrictBucketType(FeedGroupsType, s.Ring.Replicas()))})
 }
-
-// KeepsOutcomes reports whether all members support two features: series of request ids, which work
-// like Raft's client sessions (see causal/series.go), and strict keys that remember refused
-// requests.
-func (s *State) KeepsOutcomes() bool { return s.membersWhere(capabilityOutcomes, false) == "" }

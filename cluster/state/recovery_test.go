@@ -52,7 +52,7 @@ func TestRecoveredState(t *testing.T) {
 	if next.LastMove < last+lostMovesMax || slices.ContainsFunc(next.Moves, func(m replica.Move) bool { return !m.Rebuild }) || !next.NewerThan(s) || s.NewerThan(next) {
 		t.Errorf("last move %d, moves %v", next.LastMove, next.Moves)
 	}
-	start := StartMember{ID: memberID(1), Before: next.Members[memberID(1)].Starts + 3, Nonce: "n", GRPC: "a:1", Weight: 1, WireVersion: 5, Capabilities: CapabilitiesOf(5)}
+	start := StartMember{ID: memberID(1), Before: next.Members[memberID(1)].Starts + 3, Nonce: "n", GRPC: "a:1", Weight: 1, WireVersion: 5, Capabilities: capabilitiesOf(5)}
 	if _, err := s.Apply(Command{StartMember: &start}); err == nil {
 		t.Error("without a recovery, a start that nobody counted was believed")
 	}

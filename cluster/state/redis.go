@@ -22,9 +22,3 @@ func (s *State) CheckRedis() error {
 // RedisPagesType is the bucket type that stores the pages of large Redis keys. It is created when the
 // first such key is written.
 const RedisPagesType = replica.RedisPagesType
-
-// CheckRedisQueues returns an error unless all members have CapabilityRedisQueues.
-func (s *State) CheckRedisQueues() error {
-	return s.checkAllHave(CapabilityRedisQueues,
-		"without large Redis keys, streams, bit commands and blocking commands")
-}

@@ -24,15 +24,3 @@ func (s *State) RelayLag(bucketType, to string, now time.Time) (lag time.Duratio
 	}
 	return min(lag, RelayLagMax)
 }
-
-// hasRelayLags reports whether another site has reported a relay lag.
-func (s *State) hasRelayLags() bool {
-	for _, l := range s.Links {
-		for _, t := range l.Types {
-			if t.Progress.Incoming.RelayLag != 0 {
-				return true
-			}
-		}
-	}
-	return false
-}

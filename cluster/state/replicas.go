@@ -28,9 +28,6 @@ func (s *State) stageReplicas(n int) error {
 	case n == have:
 		n = 0
 	}
-	if err := s.checkAllHave(CapabilityRaise, "with a fixed number of replicas"); err != nil {
-		return err
-	}
 	s.StagedReplicas = n
 	return nil
 }

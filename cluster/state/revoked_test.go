@@ -48,8 +48,8 @@ func TestWhichRemovalsRevoke(t *testing.T) {
 			t.Errorf("%+v: a later or a shared certificate is revoked", row)
 		}
 		older := someMember(8)
-		older.Capabilities, older.WireVersion = CapabilitiesOf(11), 11
-		if err := s.CheckFitsBucketTypes(older); (err != nil) != (row.revokes || row.dismisses) {
+		older.Capabilities, older.WireVersion = capabilitiesOf(11), 11
+		if err := s.CheckFitsRelease(older); (err != nil) != (row.revokes || row.dismisses) {
 			t.Errorf("%+v: a member of release 0.8 gets %v", row, err)
 		}
 	}
@@ -130,11 +130,11 @@ func TestEndedGrantsKeepEarlierReleasesOut(t *testing.T) {
 		Command{CreateBucketType: bucketType("t", 3)}, Command{CreateBucketType: bucketType("other", 3)},
 		Command{ChangeAccounts: &account.Change{CreateRole: new("r")}}, Command{ChangeAccounts: &account.Change{Grant: grant}})
 	older := someMember(8)
-	older.Capabilities, older.WireVersion = CapabilitiesOf(11), 11
+	older.Capabilities, older.WireVersion = capabilitiesOf(11), 11
 	for _, name := range []string{"other", "t"} {
 		s = mustApply(t, s, Command{DeleteBucketType: &DeleteBucketType{Name: name}})
 		isGranted := name == "t"
-		if err := s.CheckFitsBucketTypes(older); (err != nil) != isGranted {
+		if err := s.CheckFitsRelease(older); (err != nil) != isGranted {
 			t.Errorf("after the deletion of %q, a member of release 0.8 gets %v", name, err)
 		}
 		if isKept := len(s.Accounts.Roles["r"].Grants) == 1; isKept == isGranted {

@@ -13,10 +13,10 @@ import (
 func TestScrubEveryNeedsAllMembers(t *testing.T) {
 	for _, wire := range []uint32{8, 9} {
 		for every, isDefault := range map[time.Duration]bool{0: false, time.Hour: false, 7 * 24 * time.Hour: true} {
-			s, m := firstState(t), Member{Name: "m", Capabilities: CapabilitiesOf(wire)}
+			s, m := firstState(t), Member{Name: "m", Capabilities: capabilitiesOf(wire)}
 			s.Members = map[ring.MemberID]Member{memberID(1): m}
 			s.Settings.ScrubEvery = every
-			for _, err := range []error{s.updateSettings(nil, s.Settings, 0), s.CheckFitsBucketTypes(m)} {
+			for _, err := range []error{refusalOf(s, Command{UpdateSettings: &s.Settings}), s.CheckFitsRelease(m)} {
 				if (err == nil) != (isDefault || wire == 9) {
 					t.Errorf("%v with version %d: %v", every, wire, err)
 				}

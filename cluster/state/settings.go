@@ -2,7 +2,6 @@ package state
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"time"
 
@@ -99,6 +98,8 @@ const (
 	// antiEntropyEveryMin is the lowest AntiEntropyEvery. With a shorter interval, members would do
 	// little besides anti-entropy.
 	antiEntropyEveryMin = time.Second
+	// scrubEveryMin is the lowest ScrubEvery. Members check once a second whether a scrub is due.
+	scrubEveryMin = time.Second
 	// onceWindowMin is the lowest OnceWindow. It is longer than a request and one retry with the
 	// default timeout.
 	onceWindowMin = 10 * time.Second
@@ -196,6 +197,8 @@ func (s Settings) CheckSizes(before Settings) error {
 	return nil
 }
 
+func (s Settings) changesScrub() bool { return s.ScrubEvery != DefaultSettings().ScrubEvery }
+
 // MarshalJSON leaves out the three settings of exactly-once delivery if they all have their
 // defaults, and likewise those of backups and of scrubs. Releases without these settings can then
 // read the rest.
@@ -253,9 +256,6 @@ func (s *State) updateSettings(were *Settings, to Settings, raisedAt int64) erro
 	if err := to.Validate(); err != nil {
 		return err
 	}
-	if err := s.checkSettingsSupported(to); err != nil {
-		return err
-	}
 	if were != nil && *were != s.Settings {
 		return replica.Errorf(replica.KindAborted, "the settings have been changed since they were read: review them and try again")
 	}
@@ -265,10 +265,4 @@ func (s *State) updateSettings(were *Settings, to Settings, raisedAt int64) erro
 		return s.recordWindowRaise(window, raisedAt)
 	}
 	return nil
-}
-
-// checkSettingsSupported returns an error of KindPrecondition if some member's release can't read the given settings.
-func (s *State) checkSettingsSupported(to Settings) error {
-	return cmp.Or(s.CheckVersionFloor(to), s.CheckBackupSettings(to), s.CheckScrubSetting(to),
-		s.CheckWholeTransactionsSetting(to))
 }

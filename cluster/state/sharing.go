@@ -60,9 +60,7 @@ func (s *State) raiseEpoch() (err error) {
 }
 
 func (s *State) checkMayShare(t replica.BucketType) error {
-	switch err := s.checkAllHave(CapabilitySites, "without sites"); {
-	case err != nil:
-		return err
+	switch {
 	case !t.IsShared():
 		return replica.Invalid("sharing", "has no id")
 	case t.Name == FeedGroupsType || t.Name == TimersType:

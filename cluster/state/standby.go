@@ -37,17 +37,10 @@ func (s *State) follows(bucketType string) bool {
 	return false
 }
 
-// CheckStandbys returns an error of KindPrecondition if a member lacks CapabilityStandbys.
-func (s *State) CheckStandbys() error {
-	return s.checkAllHave(CapabilityStandbys, "that can't make types read-only, or compare and mend them on request")
-}
-
 func (s *State) setReadOnly(c SetReadOnly) error {
 	for _, name := range c.Types {
 		t, ok := s.BucketTypes[name]
-		switch err := s.CheckStandbys(); {
-		case err != nil:
-			return err
+		switch {
 		case !ok:
 			return replica.NoBucketType(name)
 		case t.IsMirror() && !c.ReadOnly:
@@ -97,7 +90,7 @@ func (s *State) sentTo(bucketType string) []string {
 // l is changed or removed.
 func (s *State) recordSentTo(l Link) {
 	for name, t := range l.Types {
-		if t.Direction.Sends && !s.BucketTypes[name].Linearizable && s.Has(CapabilityHistories) {
+		if t.Direction.Sends && !s.BucketTypes[name].Linearizable && s.keepsHistories() {
 			s.editHistory(name, func(h *History) { h.SentTo = s.sentTo(name) })
 		}
 	}
@@ -120,14 +113,5 @@ func (s *State) askComparison(c AskComparison) error {
 	l.Types = maps.Clone(l.Types)
 	l.Types[c.Type] = t
 	s.Links[l.Site] = l
-	return s.CheckStandbys()
-}
-
-// usesStandbys reports whether t requires CapabilityStandbys: it is read-only, or an operator has
-// requested its comparison with another site.
-func (s *State) usesStandbys(t replica.BucketType) bool {
-	wasAsked := slices.ContainsFunc(s.SitesOf(t.Name), func(site string) bool {
-		return s.Links[site].Types[t.Name].CompareAsked != 0
-	})
-	return wasAsked || t.Sharing.ReadOnly
+	return nil
 }

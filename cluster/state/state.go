@@ -33,31 +33,27 @@ type State struct {
 	// WindowRaises holds the raises of Settings.OnceWindow that still matter. Once it is not empty, all
 	// members must have capabilityWindowRaises.
 	WindowRaises []WindowRaise `json:"window_raises,omitempty"`
-	// DeletedTypes records the latest deletion of each bucket type name. Once it is not empty, all
-	// members must have CapabilityDrop.
+	// DeletedTypes records the latest deletion of each bucket type name.
 	DeletedTypes map[string]replica.DeletedType `json:"deleted_types,omitempty"`
 	// ClosedTypes has the bucket types that refuse requests while a deletion checks them for keys, each
-	// with the Version that closed it. While it is not empty, all members have CapabilityCloseTypes.
+	// with the Version that closed it.
 	ClosedTypes map[string]uint64 `json:"closed_types,omitempty"`
-	// Accounts is nil until the first user or role is created. From then on, all members have CapabilityAccounts.
+	// Accounts is nil until the first user or role is created.
 	Accounts *account.Set `json:"accounts,omitempty"`
 	// Revoked has the certificates of removed members. Once it is not zero, all members have capabilityRevocations.
 	Revoked account.Revocations `json:"revoked,omitzero"`
 	// HasEndedGrants is true once grants have ended with their bucket type. Release 0.8 would keep them
 	// when it applies the log, so this field makes it refuse the state.
 	HasEndedGrants bool `json:"has_ended_grants,omitempty"`
-	// GossipKeys is zero until the cluster makes a key. From then on, all members have CapabilityGossipKeys.
+	// GossipKeys is zero until the cluster makes a key.
 	GossipKeys GossipKeys `json:"gossip_keys,omitzero"`
-	// Backups is zero until a member claims a backup, or a backup is requested. From then on, all
-	// members have CapabilityBackups.
+	// Backups is zero until a member claims a backup, or a backup is requested.
 	Backups Backups `json:"backups,omitzero"`
 	// Links holds the replication links to other sites, by site name.
 	Links map[string]Link `json:"links,omitempty"`
 	// Histories holds the History of bucket types shared with other sites; not every such type has one.
-	// While it is not empty, all members must have CapabilityHistories.
 	Histories map[string]History `json:"histories,omitempty"`
-	// GivenUp counts the GiveUp commands, which remove lost members automatically. Once it is above 0,
-	// all members have CapabilityGiveUp.
+	// GivenUp counts the GiveUp commands, which remove lost members automatically.
 	GivenUp int `json:"given_up,omitempty"`
 	// Staged holds the changes that the next commit carries out, by member.
 	Staged map[ring.MemberID]Change `json:"staged,omitempty"`
@@ -74,8 +70,7 @@ type State struct {
 	// MovesTotal is the number of Moves, plus those that have finished since Moves was last empty.
 	// It only serves to show progress.
 	MovesTotal int `json:"moves_total,omitempty"`
-	// Turn makes members stop one at a time. It is zero until the first TakeTurn or Leave command. From
-	// then on, all members must have CapabilityTurns.
+	// Turn makes members stop one at a time. It is zero until the first TakeTurn or Leave command.
 	Turn Turn `json:"turn,omitzero"`
 	// Recovery describes the last recovery. Each recovery begins a new generation of the ring, so
 	// it is nil in the first generation.

@@ -16,10 +16,10 @@ func TestStrictTypeExcludesOlderMembers(t *testing.T) {
 
 	s = mustApply(t, s, saying(s, 2, 6), create)
 	_, err = s.Apply(saying(s, 2, 5))
-	mustSay(t, err, `"locks"`, "upgrade it")
+	mustSay(t, err, "upgrade it")
 	joiner := someMember(3)
 	for wire, isRefused := range map[uint32]bool{5: true, 6: false} {
-		joiner.Capabilities = CapabilitiesOf(wire)
+		joiner.Capabilities = capabilitiesOf(wire)
 		if _, err := s.Apply(Command{AddMember: &AddMember{Member: joiner}}); (err != nil) != isRefused {
 			t.Errorf("a member that speaks version %d joins: %v", wire, err)
 		}

@@ -54,7 +54,7 @@ func (s *State) checkMayGo(id ring.MemberID) error {
 	if _, ok := s.Members[id]; !ok {
 		return replica.Errorf(replica.KindNotFound, "member %v is not in this cluster", id)
 	}
-	return cmp.Or(s.CheckNotOut(id), s.checkAllHave(CapabilityTurns, "whose members don't take turns to stop"))
+	return s.CheckNotOut(id)
 }
 
 // Leave decommissions one member without staging the change. Changes staged for other members stay
@@ -68,7 +68,7 @@ type Leave struct {
 // members can't take its replica slots.
 func (s *State) LeaveOf(id ring.MemberID) (Leave, error) {
 	alone := s.clone()
-	if err := alone.stageOnlyLeave(id); err != nil {
+	if err := cmp.Or(s.CheckOldMembers(Command{Leave: new(Leave)}), alone.stageOnlyLeave(id)); err != nil {
 		return Leave{}, err
 	}
 	from, err := alone.Planned()

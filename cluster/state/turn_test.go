@@ -7,11 +7,11 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// withTurns returns s with members that all have CapabilityTurns.
+// withTurns returns s with members that all run release 0.4.
 func withTurns(s *State) *State {
 	s = s.clone()
 	for id, m := range s.Members {
-		m.Capabilities = CapabilitiesOf(8)
+		m.Capabilities = capabilitiesOf(8)
 		s.Members[id] = m
 	}
 	return s
@@ -33,14 +33,14 @@ func TestTurn(t *testing.T) {
 
 	held := mustApply(t, s, take(4, 0))
 	mustSay(t, refusalOf(held, take(2, 1)), "m4 has the turn")
-	mustSay(t, refusalOf(held, start(4, 0, "older")), "without turns")
-	mustSay(t, refusalOf(held, add(5)), "without turns")
+	mustSay(t, refusalOf(held, start(4, 0, "older")), "upgrade it")
+	mustSay(t, refusalOf(held, add(5)), "upgrade it")
 	if decoded, err := Decode(encoded(t, held)); err != nil || decoded.Turn != held.Turn {
 		t.Errorf("the turn is not stored: %v", err)
 	}
 
 	restart := start(4, 0, "again")
-	restart.StartMember.Capabilities = CapabilitiesOf(8)
+	restart.StartMember.Capabilities = capabilitiesOf(8)
 	gone, m := held.clone(), held.Members[memberID(4)]
 	m.Gone = true
 	gone.Members[m.ID] = m

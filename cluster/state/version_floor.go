@@ -9,16 +9,6 @@ import (
 // each of which raises the versions of strict keys further.
 const VersionFloorMax = 1 << 62
 
-// CheckVersionFloor returns an error of KindPrecondition if the given settings have a VersionFloor,
-// and some member's release does not support that setting. Call it before proposing the settings:
-// such a member would exit on finding them in the raft log.
-func (s *State) CheckVersionFloor(to Settings) error {
-	if to.VersionFloor == 0 {
-		return nil
-	}
-	return s.checkAllHave(CapabilityVersionFloor, "without version_floor")
-}
-
 // siteOffsetMin is the lowest random offset that a site adds to the versions (Paxos ballots) of
 // strict keys. Offsets are below 2*siteOffsetMin, so they use up at most half of the ballots
 // available between two disaster recoveries.

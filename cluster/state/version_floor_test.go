@@ -8,18 +8,16 @@ import (
 )
 
 func TestVersionFloorNeedsUpgradedMembers(t *testing.T) {
-	old, upgraded := Member{Name: "old"}, Member{Name: "new", Capabilities: CapabilitiesOf(6)}
+	old, upgraded := Member{Name: "old"}, Member{Name: "new", Capabilities: capabilitiesOf(6)}
 	s := &State{Ring: new(ring.Ring), Settings: DefaultSettings(), Members: map[ring.MemberID]Member{{1}: old, {2}: upgraded}}
 	raised := DefaultSettings()
 	raised.VersionFloor = 1
-	if err := s.updateSettings(nil, raised, 0); replica.KindOf(err) != replica.KindPrecondition {
+	if err := refusalOf(s, Command{UpdateSettings: &raised}); replica.KindOf(err) != replica.KindPrecondition {
 		t.Errorf("with an old member: %v", err)
 	}
 	delete(s.Members, ring.MemberID{1})
-	if err := s.updateSettings(nil, raised, 0); err != nil {
-		t.Fatal(err)
-	}
-	if s.CheckFitsBucketTypes(old) == nil || s.CheckFitsBucketTypes(upgraded) != nil {
+	s = mustApply(t, s, Command{UpdateSettings: &raised})
+	if s.CheckFitsRelease(old) == nil || s.CheckFitsRelease(upgraded) != nil {
 		t.Error("only an upgraded member may join")
 	}
 }

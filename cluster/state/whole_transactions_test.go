@@ -12,10 +12,10 @@ import (
 func TestWholeTransactionsSettingNeedsAllMembers(t *testing.T) {
 	for _, wire := range []uint32{8, 9} {
 		for _, isOn := range []bool{true, false} {
-			s, m := firstState(t), Member{Name: "m", Capabilities: CapabilitiesOf(wire)}
+			s, m := firstState(t), Member{Name: "m", Capabilities: capabilitiesOf(wire)}
 			s.Members = map[ring.MemberID]Member{memberID(1): m}
 			s.Settings.BackupWholeTransactions = isOn
-			for _, err := range []error{s.updateSettings(nil, s.Settings, 0), s.CheckFitsBucketTypes(m)} {
+			for _, err := range []error{refusalOf(s, Command{UpdateSettings: &s.Settings}), s.CheckFitsRelease(m)} {
 				if (err == nil) != (isOn || wire == 9) {
 					t.Errorf("%v with version %d: %v", isOn, wire, err)
 				}

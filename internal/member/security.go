@@ -37,7 +37,7 @@ func (c *Config) exposed() bool {
 // whether it requires TLS, and whether it needs accounts because other hosts can reach it (see
 // exposed).
 func (c *Config) capabilities() state.Capabilities {
-	all := state.CapabilitiesOf(uint32(c.WireMax))
+	all := state.ReleaseCapabilities
 	if c.RequiresTLS() {
 		all = all.With(state.CapabilityTLSOnly)
 	}

@@ -98,7 +98,7 @@ func TestStartAppliesTheConfig(t *testing.T) {
 	got := m.State().Members[m.Self().ID]
 	equal(t, "member", got, state.Member{
 		ID: m.dir.ID(), Name: "a", GRPC: at.GRPC, Gossip: at.Gossip, HTTP: at.HTTP, Zone: "z", Weight: 3, Role: state.RoleStorage,
-		Starts: 1, WireVersion: wire.VersionMin, Capabilities: state.CapabilitiesOf(wire.VersionMin), Nonce: got.Nonce, JoinedAt: got.JoinedAt,
+		Starts: 1, WireVersion: wire.VersionMin, Capabilities: state.ReleaseCapabilities, Nonce: got.Nonce, JoinedAt: got.JoinedAt,
 	})
 	// A single member shows no effect of these two settings. Package cluster tests their effects.
 	passed := reflect.ValueOf(m.node).Elem().FieldByName("config")

@@ -50,7 +50,7 @@ func newOwners(t *testing.T, data replica.DataType, types ...replica.BucketType)
 		slots[p] = ownerIDs
 	}
 	m.state.Ring = must(must(ring.New(ring.Config{Seed: 1, Partitions: len(slots), Replicas: 3})).WithSlots(ring.Epoch{Generation: 1, Number: 1}, slots))
-	m.state.Members = map[ring.MemberID]state.Member{ownerIDs[0]: {Name: "m1", WireVersion: 11, Capabilities: state.CapabilitiesOf(11)}}
+	m.state.Members = map[ring.MemberID]state.Member{ownerIDs[0]: {Name: "m1", WireVersion: 11, Capabilities: state.ReleaseCapabilities}}
 	m.changeType(func(t *replica.BucketType) { t.Data = data })
 	for _, t := range types {
 		m.state.BucketTypes[t.Name] = t

@@ -38,7 +38,7 @@ func readOnlyTypes(clusterState *state.State, link state.Link, r *ringdv1.LinkSi
 		return nil, replica.Invalid("read_only",
 			"requires bucket types that this site only pulls: link them in the pull direction, or make them read-only at the site that receives them")
 	}
-	return types, clusterState.CheckStandbys()
+	return types, clusterState.CheckOldMembers(state.Command{SetReadOnly: &state.SetReadOnly{Types: types}})
 }
 
 // CompareSite implements ringdv1.StandbysServer.

@@ -81,7 +81,8 @@ func (s *Service) claim(ctx context.Context) (_ state.Backups, ok bool) {
 		if now.clusterState.Has(state.CapabilityBackupChecks) {
 			claim.Token = rand.Text()
 		}
-		return state.Command{ClaimBackup: &claim}, now.clusterState.CheckBackups()
+		command := state.Command{ClaimBackup: &claim}
+		return command, now.clusterState.CheckOldMembers(command)
 	}
 	command, err := due(nil)
 	if command.ClaimBackup != nil && err == nil {

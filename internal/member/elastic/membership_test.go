@@ -22,7 +22,7 @@ func elasticState(t *testing.T) (*state.State, []ring.MemberID) {
 		ids = append(ids, id)
 		s.Members[id] = state.Member{
 			ID: id, Name: string('a' + rune(i)), GRPC: "h:1", Weight: 1, Role: state.RoleStorage, Placed: i < 3,
-			WireVersion: 5, Capabilities: state.CapabilitiesOf(5),
+			WireVersion: 5, Capabilities: state.ReleaseCapabilities,
 		}
 	}
 	slots := make([][]ring.MemberID, r.Partitions())

@@ -30,7 +30,7 @@ func healthy(t *testing.T) DecisionInput {
 		State: &state.State{Ring: r, Members: make(map[ring.MemberID]state.Member)}, Reports: make(map[ring.MemberID]MemberStatus),
 	}
 	for i, id := range []ring.MemberID{a, b, c, d, e, gateway} {
-		f.State.Members[id] = state.Member{ID: id, Name: "abcdeg"[i : i+1], Role: state.RoleStorage, Starts: 2, Capabilities: state.CapabilitiesOf(8)}
+		f.State.Members[id] = state.Member{ID: id, Name: "abcdeg"[i : i+1], Role: state.RoleStorage, Starts: 2, Capabilities: state.ReleaseCapabilities}
 		f.Reports[id] = MemberStatus{Serves: true}
 	}
 	member(gateway, func(m *state.Member) { m.Role = state.RoleGateway })(&f)

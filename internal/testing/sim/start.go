@@ -103,7 +103,7 @@ func (m *member) commitStart(start *state.Start) {
 		GRPC:         m.name,
 		Weight:       1,
 		WireVersion:  wireVersion,
-		Capabilities: state.CapabilitiesOf(wireVersion),
+		Capabilities: state.ReleaseCapabilities,
 	}
 	m.w.raft.propose(m, state.Command{StartMember: &c}, func(result error) {
 		var err error

@@ -35,7 +35,7 @@ func (w *world) join() (*member, error) {
 	if err := w.raft.apply(state.Command{AddMember: &state.AddMember{
 		Member: state.Member{
 			ID: m.id, Name: m.name, GRPC: m.name, Weight: 1, Role: state.RoleStorage,
-			WireVersion: wireVersion, Capabilities: state.CapabilitiesOf(wireVersion),
+			WireVersion: wireVersion, Capabilities: state.ReleaseCapabilities,
 		},
 	}}); err != nil {
 		return nil, err

@@ -88,7 +88,7 @@ func TestSiteWithoutTermsWaitsForTheLastWrites(t *testing.T) {
 	// This member of release 0.3 has not started since the upgrade.
 	down := state.Member{
 		ID: ring.MemberID{1}, Name: "down", GRPC: absent.Listener.Addr().String(), Weight: 1, Role: state.RoleGateway,
-		WireVersion: 7, Capabilities: state.CapabilitiesOf(7),
+		WireVersion: 7, Capabilities: "accounts,compared,copies,data-types,feeds,gossip-keys,groups,moves,rates,shed,strict-keys,wire-7",
 	}
 	east, west := startPair(t, state.Command{AddMember: &state.AddMember{Member: down}})
 	east.writeAndDemote("last")

@@ -163,7 +163,7 @@ func (r *run) apply(s *state, c command) (*agreed.State, error) {
 // firstAgreedState returns a cluster of all members, in which the given ones own every partition.
 func firstAgreedState(owners []ring.MemberID) *agreed.State {
 	member := func(m uint8) agreed.Member {
-		return agreed.Member{ID: idOf[m], Name: names[m], GRPC: names[m], Weight: 1, Role: agreed.RoleStorage, Capabilities: agreed.Capabilities(agreed.CapabilityRaise)}
+		return agreed.Member{ID: idOf[m], Name: names[m], GRPC: names[m], Weight: 1, Role: agreed.RoleStorage, Capabilities: agreed.ReleaseCapabilities}
 	}
 	s := mustState(agreed.New("model", make([]byte, agreed.SecretBytes), 1, 8, len(owners), member(memberA)))
 	for _, m := range []uint8{memberD, memberX, memberY, memberE} {
