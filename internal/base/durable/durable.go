@@ -28,7 +28,8 @@ func MakeDir(path string) error {
 }
 
 // ReplaceFile writes data to the file temporary, and renames that to path. Readers find either the old
-// or the new content, also after a crash. The new content is durable after a SyncDir.
+// or the new content, also after a crash. The new content is durable after a SyncDir. After an error,
+// the temporary file may remain.
 func ReplaceFile(path, temporary string, data []byte, mode fs.FileMode) error {
 	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
 	if err != nil {
@@ -38,13 +39,10 @@ func ReplaceFile(path, temporary string, data []byte, mode fs.FileMode) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(temporary, path)
+	if err = errors.Join(err, f.Close()); err != nil {
+		return err
 	}
-	if err != nil {
-		_ = os.Remove(temporary) // nothing reads a file that stays
-	}
-	return err
+	return os.Rename(temporary, path)
 }
 
 // SyncDir fsyncs the directory at path, making its entries durable. It does nothing on Windows,

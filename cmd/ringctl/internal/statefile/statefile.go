@@ -4,6 +4,7 @@ package statefile
 
 import (
 	"crypto/rand"
+	"os"
 
 	"github.com/ringd/ringd/internal/base/durable"
 )
@@ -12,5 +13,7 @@ import (
 // or its new content. The directory must exist.
 func Write(path string, data []byte) error {
 	// The directory is the user's, so the temporary file needs a name that no other file or ringctl has.
-	return durable.ReplaceFile(path, path+"."+rand.Text()[:10]+".tmp", data, 0o600)
+	temporary := path + "." + rand.Text()[:10] + ".tmp"
+	defer os.Remove(temporary) // does nothing after the file was renamed
+	return durable.ReplaceFile(path, temporary, data, 0o600)
 }
