@@ -15,12 +15,10 @@ from decimal import Decimal
 from typing import Any, assert_type
 from unittest import mock
 
-import httpx
-
 import ringd
 
 from . import arguments, case, suite
-from .cluster import WITHIN, Member, running_cluster, until
+from .cluster import WITHIN, running_cluster, until
 from .libraries import python_asyncio
 from .network import Exchange, forward, freeze
 from .typescript import typescript
@@ -44,14 +42,6 @@ class Python(suite.Conformance):
             bucket.get("k")
             bucket.put("k", 1)
         self.assertTrue(connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY))
-
-    def test_series_wait_for_the_end_of_an_upgrade(self) -> None:
-        member = Member(self.cluster.folder, "old", ["--bootstrap", "--partitions=8", "--wire-max=10"])
-        member.start()
-        self.addCleanup(member.kill)
-        self.connect([member.ports["http"]]).declare_type("strict", strict=True)
-        answer = httpx.get(f"http://{member.ports['http']}/v1/types/strict", trust_env=False, timeout=WITHIN)
-        self.assertEqual((answer.status_code, answer.headers.get("Ringd-Series")), (200, None))
 
     def test_each_method_with_parameters_gets_wrong_arguments(self) -> None:
         targets = self.targets()

@@ -243,7 +243,7 @@ var coreRows = []row{
 	{
 		folder: "cluster", clock: true,
 		why:     "cluster agrees on members, ring and bucket types; it knows neither the data nor the client's protocol, and its transport is handed to it",
-		within:  []string{"cluster/gossipwire", "cluster/internal/boltfile", "cluster/state", "cluster/account", "ring/...", "replica", "internal/datadir", "internal/base/clock", "internal/base/durable", "internal/base/event"},
+		within:  []string{"cluster/gossipwire", "cluster/internal/boltfile", "cluster/state", "cluster/account", "ring/...", "replica", "internal/datadir", "internal/base/clock", "internal/base/durable", "internal/base/event", "internal/base/version"},
 		outside: []string{memberlist, raft, raftBolt, bbolt, hclog},
 	},
 	{
@@ -460,7 +460,7 @@ var coreRows = []row{
 	{
 		folder: "internal/peer/...", clock: true,
 		why:     "peer carries messages between members and does not look into what they do to data",
-		within:  []string{"internal/peer/...", "internal/access/certs", "ring/...", "causal/...", "crdt/...", "replica/...", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/base/event"},
+		within:  []string{"internal/peer/...", "internal/access/certs", "ring/...", "causal/...", "crdt/...", "replica/...", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/base/event", "internal/base/version"},
 		outside: []string{grpc, protobuf},
 	},
 	{
