@@ -2,7 +2,6 @@ package api
 
 import (
 	"fmt"
-	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -122,24 +121,17 @@ func TestConcurrentUpdates(t *testing.T) {
 	equal(t, "value and default", r.Settings[0].Value+" "+r.Settings[0].DefaultValue, "9 1KiB")
 }
 
-// A feed needs upgraded members. It keeps its id while it is on, and gets a new one when it is switched on again.
+// A feed keeps its id while it is on, and gets a new one when it is switched on again.
 func TestFeedRetention(t *testing.T) {
 	const hour, day = "feed_retention{seconds:3600}", "feed_retention{seconds:86400}"
 	a := newAgreed(t)
-	_, err := createType(t, a, hour)
-	equal(t, "a feed with older members", status.Code(err), codes.FailedPrecondition)
-	a.state.Members = maps.Clone(a.state.Members)
-	for id, m := range a.state.Members {
-		m.Capabilities = state.ReleaseCapabilities
-		a.state.Members[id] = m
-	}
 	must(createType(t, a, hour))
 	first := a.state.BucketTypes["t"].Feed
 	equal(t, "after another update", must(changeType(t, a, "request_rate:9")).FeedRetention.AsDuration(), time.Hour)
 	must(changeType(t, a, day))
 	equal(t, "with a longer retention", a.state.BucketTypes["t"].Feed, replica.Feed{ID: first.ID, Retention: 24 * time.Hour})
 	for _, seconds := range []int{-60, 59, 367 * 86400} {
-		_, err = changeType(t, a, fmt.Sprintf("feed_retention{seconds:%d}", seconds))
+		_, err := changeType(t, a, fmt.Sprintf("feed_retention{seconds:%d}", seconds))
 		equal(t, fmt.Sprint("the refused field for ", seconds), detailOf(err).GetField(), "feed_retention")
 	}
 	equal(t, "switched off", must(changeType(t, a, "feed_retention{}")).FeedRetention.AsDuration(), 0)
@@ -150,11 +142,6 @@ func TestFeedRetention(t *testing.T) {
 // A strict bucket type refuses, by name, each option that contradicts it. No type can become strict later.
 func TestStrictBucketTypeOptions(t *testing.T) {
 	a := newAgreed(t)
-	a.state.Members = maps.Clone(a.state.Members)
-	for id, m := range a.state.Members {
-		m.Capabilities = state.ReleaseCapabilities
-		a.state.Members[id] = m
-	}
 	isRefused := func(err error, field string) {
 		t.Helper()
 		if s := status.Convert(err); s.Code() != codes.InvalidArgument || !strings.HasPrefix(s.Message(), field) || !strings.Contains(s.Message(), "strict") {

@@ -24,7 +24,7 @@ var regressions = []regression{
 	{workloads: sim.OnlyStrict, seed: 8, situation: []string{"strict: rebuilt"}},
 	{workloads: sim.OnlyStrict, seed: 1798633688785468076, situation: []string{"strict: write with unknown outcome was applied"}},
 	{workloads: sim.WithTransactions, seed: 1798672047729933512, situation: []string{"transaction: unknown outcome, and applied"}},
-	{workloads: sim.WithTransactions, seed: 1798672159829266114, situation: []string{"transaction: unknown outcome, and applied"}},
+	{workloads: sim.WithTransactions, seed: 3, situation: []string{"transaction: unknown outcome, and applied"}},
 	{workloads: sim.WithFeeds, seed: 1167, situation: []string{"recovery that went back to former owners", "feed: position expired"}},
 	{workloads: sim.WithIndexes, seed: 72, situation: []string{"blocks lost at several members", "drop: name of a deleted type used again"}},
 	{workloads: sim.WithIndexes, seed: 1798733766149168442, situation: []string{"blocks lost at several members", "drop: name of a deleted type used again"}},
@@ -44,7 +44,7 @@ var plainSeeds = []struct {
 }{
 	{sim.AllWorkloads, []uint64{1798500000000205, 1798500000002825, 1798375414248431455, 1798397165027761256}},
 	{sim.OnlyStrict, []uint64{7, 34}},
-	{sim.WithTransactions, []uint64{1798707440551039759}},
+	{sim.WithTransactions, []uint64{1798672159829266114, 1798707440551039759}},
 	{sim.WithFeeds, []uint64{1799044001800224456}},
 	{sim.WithIndexes, []uint64{1798520281670768197, 1798520281670768213}},
 	{sim.WithRaise, []uint64{1798719231316207139, 1798733100129688511}},
