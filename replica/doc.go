@@ -2,7 +2,7 @@
 // properties of bucket types that decide how many replicas a request waits for.
 //
 // Nothing here encodes or sends. internal/peer/wire translates the messages that travel between
-// members, and package api translates what clients see.
+// members, and internal/request translates what clients see.
 //
 // # Messages
 //

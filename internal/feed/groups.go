@@ -21,7 +21,7 @@ type GroupManager struct {
 type Cluster interface {
 	// State returns the cluster state as the member knows it.
 	State() *state.State
-	// Change is described at api.Backend.
+	// Change is described at admin.Backend.
 	Change(ctx context.Context, change func(*state.State) (state.Command, error)) error
 	// TimeOfDay returns lower and upper bounds on the current time.
 	TimeOfDay() clock.Span

@@ -16,12 +16,14 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/feed"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
+	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -29,36 +31,37 @@ import (
 
 // fakeMember has what the Feeds service needs of a member. It admits every request.
 type fakeMember struct {
-	api.Backend
+	request.Member
 	fake feed.Fake
 }
 
-func (m fakeMember) State() *state.State                              { return m.fake.State() }
-func (fakeMember) ContextKey() causal.ContextKey                      { return causal.NewContextKey([]byte("secret")) }
-func (fakeMember) Admit(_ admission.Class, _ string, r api.Applicant) { r.Begin() }
-func (fakeMember) Leave(admission.Class)                              {}
+func (m fakeMember) State() *state.State         { return m.fake.State() }
+func (fakeMember) ContextKey() causal.ContextKey { return causal.NewContextKey([]byte("secret")) }
+
+func (fakeMember) TimeOfDay() clock.Span                         { return clock.Exactly(clock.Now()) }
+func (fakeMember) Admit(_ admission.Ticket, r request.Applicant) { r.Begin() }
+func (fakeMember) Leave(admission.Class, admission.Tenant)       {}
 
 func (m fakeMember) Scan(ctx context.Context, p ring.PartitionID, ask replica.Parts, o replica.Options) (quorum.Parts, error) {
 	return m.fake.Scan(ctx, p, ask, o)
 }
 
 // serveFeeds serves the Feeds service over a connection in memory, so that it can run on a fake clock.
-func serveFeeds(t *testing.T, fake feed.Fake) (ringdv1.FeedsClient, *api.Feeds) {
+func serveFeeds(t *testing.T, fake feed.Fake) (ringdv1.FeedsClient, *request.Core) {
 	m := fakeMember{fake: fake}
-	kv := api.NewKV(m, m)
-	t.Cleanup(kv.Close)
-	feeds := api.NewFeeds(kv, fake)
-	t.Cleanup(feeds.Close)
+	core := request.New(m, m).WithFeeds(fake)
+	t.Cleanup(core.Close)
+	t.Cleanup(core.CloseFeeds)
 
 	listener, server := bufconn.Listen(1<<20), grpc.NewServer()
-	ringdv1.RegisterFeedsServer(server, feeds)
+	grpcfront.Register(server, core)
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(server.Stop)
 	conn, err := grpc.NewClient("passthrough:///member", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return listener.DialContext(ctx) }))
 	must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	return ringdv1.NewFeedsClient(conn), feeds
+	return ringdv1.NewFeedsClient(conn), core
 }
 
 func joinGroup(t *testing.T, feeds ringdv1.FeedsClient) ringdv1.Feeds_GroupChangesClient {
@@ -146,13 +149,13 @@ func TestBatchesFitTheSpeedOfTheReader(t *testing.T) {
 func TestStreamsEndWithTheirFeed(t *testing.T) {
 	const day = 24 * time.Hour
 	for name, c := range map[string]struct {
-		end  func(feed.Fake, *api.Feeds)
+		end  func(feed.Fake, *request.Core)
 		want codes.Code
 	}{
-		"switched off":      {func(f feed.Fake, _ *api.Feeds) { f.SetFeed("t", replica.Feed{ID: 1}) }, codes.FailedPrecondition},
-		"off and on":        {func(f feed.Fake, _ *api.Feeds) { f.SetFeed("t", replica.Feed{ID: 2, Retention: day}) }, codes.FailedPrecondition},
-		"shorter retention": {func(f feed.Fake, _ *api.Feeds) { f.SetFeed("t", replica.Feed{ID: 1, Retention: time.Hour}) }, codes.Unavailable},
-		"the member stops":  {func(_ feed.Fake, s *api.Feeds) { s.Close() }, codes.Unavailable},
+		"switched off":      {func(f feed.Fake, _ *request.Core) { f.SetFeed("t", replica.Feed{ID: 1}) }, codes.FailedPrecondition},
+		"off and on":        {func(f feed.Fake, _ *request.Core) { f.SetFeed("t", replica.Feed{ID: 2, Retention: day}) }, codes.FailedPrecondition},
+		"shorter retention": {func(f feed.Fake, _ *request.Core) { f.SetFeed("t", replica.Feed{ID: 1, Retention: time.Hour}) }, codes.Unavailable},
+		"the member stops":  {func(_ feed.Fake, s *request.Core) { s.CloseFeeds() }, codes.Unavailable},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			fake := feed.NewFake()
@@ -166,15 +169,15 @@ func TestStreamsEndWithTheirFeed(t *testing.T) {
 			must(t, err)
 			fake.SetFeed("t", replica.Feed{ID: 1, Retention: 2 * day})
 			fake.SetFeed("u", replica.Feed{ID: 1})
-			if time.Sleep(time.Second); server.Readers() != 2 {
-				t.Errorf("%s: the member has %d readers", name, server.Readers())
+			if time.Sleep(time.Second); server.FeedReaders() != 2 {
+				t.Errorf("%s: the member has %d readers", name, server.FeedReaders())
 			}
 			began := time.Now()
 			c.end(fake, server)
 			_, ofAlone := alone.Recv()
 			_, ofGroup := inGroup.Recv()
-			if status.Code(ofAlone) != c.want || status.Code(ofGroup) != c.want || time.Since(began) > time.Second || server.Readers() != 0 {
-				t.Errorf("%s: after %v: %v, %v; %d readers are left", name, time.Since(began), ofAlone, ofGroup, server.Readers())
+			if status.Code(ofAlone) != c.want || status.Code(ofGroup) != c.want || time.Since(began) > time.Second || server.FeedReaders() != 0 {
+				t.Errorf("%s: after %v: %v, %v; %d readers are left", name, time.Since(began), ofAlone, ofGroup, server.FeedReaders())
 			}
 		})
 	}

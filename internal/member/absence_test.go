@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/format/counts"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/request"
@@ -30,7 +30,7 @@ func (c *testCluster) bucketOf(t *testing.T, of *ringdv1.BucketType) testBucket 
 	t.Helper()
 	of.Timeout = durationpb.New(time.Minute)
 	wait.Until(t, "the bucket type is created", func() bool {
-		_, err := api.NewAdmin(c.members[0]).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: of})
+		_, err := admin.NewAdmin(c.members[0]).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: of})
 		_, exists := c.members[0].State().BucketType(of.Name) // an election may leave the outcome unknown
 		return err == nil || exists
 	})

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/member/maintenance"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
@@ -113,7 +113,7 @@ func TestActions(t *testing.T) {
 		done := async(func() error { return carryOut(ctx, t, a.maintenance, upkeep.Transfer{Partition: 3, Op: op}).Err })
 		h := receive(t, "the read", held)
 		got := a.Transfers().Running[0]
-		equal(t, "transfer", got, api.Transfer{Kind: "move", Partition: 3, Slot: 1, From: a.dir.ID(), To: read.To, Done: 4, Total: 5, Bytes: 6, Elapsed: got.Elapsed.Abs(), Limit: api.LimitMembers})
+		equal(t, "transfer", got, admin.Transfer{Kind: "move", Partition: 3, Slot: 1, From: a.dir.ID(), To: read.To, Done: 4, Total: 5, Bytes: 6, Elapsed: got.Elapsed.Abs(), Limit: admin.LimitMembers})
 		h.answer(replica.ReadAnswer{})
 		equal(t, "error", receive(t, "the end", done), nil)
 	})

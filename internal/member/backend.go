@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/member/observe"
@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	_ api.Backend           = (*Member)(nil)
+	_ admin.Backend         = (*Member)(nil)
 	_ request.Member        = (*Member)(nil)
 	_ request.NewKeysWriter = (*Member)(nil)
 	_ listing.RangeReader   = (*Member)(nil)
@@ -28,7 +28,7 @@ var (
 	_ request.Dropper       = (*Member)(nil)
 )
 
-// Get implements api.Backend.
+// Get implements request.Member.
 func (m *Member) Get(ctx context.Context, g replica.Get) (quorum.Result, error) {
 	return coordinator.Await(func(done func(quorum.Result, error)) { m.BeginGet(ctx, g, done) })
 }
@@ -43,12 +43,12 @@ func (m *Member) getUncounted(ctx context.Context, g replica.Get) (quorum.Result
 	return c.Get(ctx, g)
 }
 
-// Write implements api.Backend.
+// Write implements request.Member.
 func (m *Member) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
 	return coordinator.Await(func(done func(quorum.Result, error)) { m.BeginWrite(ctx, w, done) })
 }
 
-// BeginGet implements api.Backend.
+// BeginGet implements request.Member.
 func (m *Member) BeginGet(ctx context.Context, g replica.Get, done func(quorum.Result, error)) {
 	c, leave, err := m.enter()
 	if err != nil {
@@ -58,7 +58,7 @@ func (m *Member) BeginGet(ctx context.Context, g replica.Get, done func(quorum.R
 	c.BeginGet(ctx, g, m.observer.Completion(observe.NewRead(ctx, metrics.Get, g.Key), leave, done))
 }
 
-// BeginWrite implements api.Backend.
+// BeginWrite implements request.Member.
 func (m *Member) BeginWrite(ctx context.Context, w replica.Write, done func(quorum.Result, error)) {
 	c, leave, err := m.enter()
 	if err != nil {
@@ -79,11 +79,6 @@ func (m *Member) Transact(ctx context.Context, r *strict.Request) (strict.Result
 	result, err := c.Transact(ctx, r)
 	m.observer.RecordTransaction(ctx, r, result, time.Since(began), err)
 	return result, err
-}
-
-// Send implements api.Backend.
-func (m *Member) Send(ctx context.Context, w replica.Write) error {
-	return m.SendThen(ctx, w, func() {})
 }
 
 // SendThen implements request.Member.
@@ -113,7 +108,7 @@ func (m *Member) SendThen(ctx context.Context, w replica.Write, ended func()) er
 		defer m.admitter.Leave(admission.Write, tenant)
 		defer ended()
 		o := observe.NewWrite(context.WithoutCancel(ctx), &w)
-		r, err := c.Write(api.WithArrival(m.ctx, api.ArrivalOf(ctx)), w, false)
+		r, err := c.Write(request.WithArrival(m.ctx, request.ArrivalOf(ctx)), w, false)
 		m.observer.Record(o, &r, err)
 		<-m.unawaited
 	}()
@@ -124,7 +119,7 @@ func (m *Member) SendThen(ctx context.Context, w replica.Write, ended func()) er
 // about that many in a second.
 const unawaitedMax = 4096
 
-// List implements api.Backend.
+// List implements request.Member.
 func (m *Member) List(
 	ctx context.Context, p ring.PartitionID, ask replica.List, o replica.Options,
 ) (quorum.List, error) {
@@ -139,7 +134,7 @@ func (m *Member) List(
 	return r, err
 }
 
-// Parts implements api.Backend.
+// Parts implements request.Member.
 func (m *Member) Parts(ctx context.Context, ask replica.Parts, o replica.Options) (quorum.Parts, error) {
 	c, leave, err := m.enter()
 	if err != nil {
@@ -204,7 +199,7 @@ func (m *Member) ReadRanges(
 	return r.Ranges, err
 }
 
-// Scan implements api.Backend.
+// Scan implements request.Member.
 func (m *Member) Scan(
 	ctx context.Context, p ring.PartitionID, ask replica.Parts, o replica.Options,
 ) (quorum.Parts, error) {
@@ -216,8 +211,8 @@ func (m *Member) Scan(
 	return c.Scan(ctx, p, ask, o)
 }
 
-// Inspect implements api.Backend.
-func (m *Member) Inspect(ctx context.Context, k replica.Key) ([]api.Copy, error) {
+// Inspect implements admin.Backend.
+func (m *Member) Inspect(ctx context.Context, k replica.Key) ([]admin.Copy, error) {
 	c, leave, err := m.enter()
 	if err != nil {
 		return nil, err
@@ -226,7 +221,7 @@ func (m *Member) Inspect(ctx context.Context, k replica.Key) ([]api.Copy, error)
 	return c.Inspect(ctx, k)
 }
 
-// BucketType implements api.Backend.
+// BucketType implements admin.Backend.
 func (m *Member) BucketType(ctx context.Context, name string) (replica.BucketType, error) {
 	c, leave, err := m.enter()
 	if err != nil {
@@ -237,12 +232,12 @@ func (m *Member) BucketType(ctx context.Context, name string) (replica.BucketTyp
 	return t, err
 }
 
-// Call implements api.Backend.
+// Call implements request.Member.
 func (m *Member) Call(ctx context.Context, call replica.Call) (replica.CallAnswer, error) {
 	return m.services.Call(ctx, call)
 }
 
-// TimeOfDay returns the member's estimate of the current time, for package api.
+// TimeOfDay implements request.Member.
 func (m *Member) TimeOfDay() clock.Span { return m.time.Now() }
 
 // Waiting implements request.Member.
@@ -254,7 +249,7 @@ func (m *Member) Waiting() string {
 	return waiting
 }
 
-// ContextKey implements api.Backend.
+// ContextKey implements request.Member.
 func (m *Member) ContextKey() causal.ContextKey { return m.handler.contextKey(m.node.State()) }
 
 var errNotServing = replica.ReasonStarting.Errorf("the member is starting, or stopping")

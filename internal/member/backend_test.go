@@ -6,9 +6,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
@@ -62,12 +62,12 @@ func TestRequests(t *testing.T) {
 		for range unawaitedMax {
 			m.unawaited <- struct{}{}
 		}
-		e := failsWith(t, "send", m.Send(t.Context(), writeOf(key("sent"), "refused")), replica.KindOverloaded)
+		e := failsWith(t, "send", m.SendThen(t.Context(), writeOf(key("sent"), "refused"), func() {}), replica.KindOverloaded)
 		equal(t, "the refusal says when to retry", e.RetryAfter > 0, true)
 		for range unawaitedMax {
 			<-m.unawaited
 		}
-		must(t, m.Send(t.Context(), writeOf(key("sent"), "taken")))
+		must(t, m.SendThen(t.Context(), writeOf(key("sent"), "taken"), func() {}))
 		wait.Until(t, "the write has ended", func() bool { return len(m.unawaited) == 0 })
 		equal(t, "values", values(t, m, key("sent")), []string{"taken"})
 	})
@@ -90,10 +90,10 @@ func TestRequests(t *testing.T) {
 	t.Run("a member that does not serve refuses everything", func(t *testing.T) {
 		m.serving.Store(false)
 		for what, err := range map[string]error{
-			"get": errOf(m.Get(ctx, replica.Get{Key: k})), "write": errOf(m.Write(ctx, deletion())), "send": m.Send(t.Context(), deletion()),
+			"get": errOf(m.Get(ctx, replica.Get{Key: k})), "write": errOf(m.Write(ctx, deletion())), "send": m.SendThen(t.Context(), deletion(), func() {}),
 			"list": errOf(m.List(ctx, 5, list, allOwners)), "parts": errOf(m.Parts(ctx, parts, allOwners)),
 			"inspect": errOf(m.Inspect(ctx, k)), "type": errOf(m.BucketType(ctx, k.Type)), "recover": errOf(m.Recover(ctx, false)),
-			"repair": m.Repair(ctx, api.RepairScope{}, nil), "verify": m.Verify(ctx, api.RepairScope{}, false, nil),
+			"repair": m.Repair(ctx, admin.RepairScope{}, nil), "verify": m.Verify(ctx, admin.RepairScope{}, false, nil),
 			"trees": m.CheckTrees(ctx, nil, nil), "incomplete": m.RepairIncomplete(ctx, nil, nil), "salvage": m.Salvage(ctx, t.TempDir(), nil),
 		} {
 			equal(t, what, err, error(errNotServing))
@@ -108,7 +108,7 @@ func TestRequests(t *testing.T) {
 func TestStatusOfAStartingMember(t *testing.T) {
 	m := new(Member)
 	equal(t, "state", m.State(), nil)
-	equal(t, "disk", m.Disk(), api.Disk{})
-	equal(t, "transfers", m.Transfers(), api.Transfers{})
-	equal(t, "incomplete", m.Incomplete(), api.Incomplete{})
+	equal(t, "disk", m.Disk(), admin.Disk{})
+	equal(t, "transfers", m.Transfers(), admin.Transfers{})
+	equal(t, "incomplete", m.Incomplete(), admin.Incomplete{})
 }

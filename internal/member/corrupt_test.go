@@ -3,7 +3,7 @@ package member
 import (
 	"testing"
 
-	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
@@ -16,7 +16,7 @@ func TestAcceptingTheLossOfARecord(t *testing.T) {
 	setRecord(t, a.data.Engine(), dataKey(3, read.Key), []byte("corrupt"))
 	ask(t, a, a, 3, replica.ScanHeads{})
 	wait.Until(t, "the loss is accepted", func() (isAccepted bool) {
-		must(t, a.RepairIncomplete(t.Context(), nil, func(p api.IncompleteProgress) { isAccepted = len(p.Accepted) > 0 }))
+		must(t, a.RepairIncomplete(t.Context(), nil, func(p admin.IncompleteProgress) { isAccepted = len(p.Accepted) > 0 }))
 		return isAccepted
 	})
 	must(t, failureOf(ask(t, a, a, 3, read)))

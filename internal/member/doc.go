@@ -14,7 +14,7 @@
 //
 // start.go opens the components in order, features.go lists their background work, and stop.go
 // closes them. The other files validate the configuration, or adapt the components to the
-// interfaces of other packages. Client requests arrive through api.Backend and request.Member,
+// interfaces of other packages. Client requests arrive through admin.Backend and request.Member,
 // which Member implements. handler.go dispatches the messages of other members.
 //
 // The caller of [Start] has to watch [Member.Failed], and to call [Member.Close] once.

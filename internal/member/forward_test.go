@@ -59,7 +59,7 @@ func TestForwardedWrites(t *testing.T) {
 	})
 	t.Run("an unawaited write is not repeated", func(t *testing.T) {
 		held, w := hold[replica.Forward](t, c.filters[first], c.filters[second]), newWrite()
-		must(t, other.Send(t.Context(), w))
+		must(t, other.SendThen(t.Context(), w, func() {}))
 		h := receive(t, "the write", held)
 		equal(t, "writes under way", other.admitter.Read().UnderWay[admission.Write], 1)
 		other.peers.SetPeers(slices.DeleteFunc([]ring.MemberID{first.dir.ID(), second.dir.ID()}, func(id ring.MemberID) bool { return id == h.To }))

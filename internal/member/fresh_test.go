@@ -8,9 +8,9 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
@@ -22,7 +22,7 @@ func TestCommandsReadTheAgreedStateFresh(t *testing.T) {
 	a, ctx := startCluster(t, 1).members[0], t.Context()
 	gateway := startMemberWith(t, "gateway", func(c *Config) { c.Role = state.RoleGateway }, a.Endpoints().GRPC)
 	wait.Until(t, "the gateway knows the leader", func() bool { return gateway.node.Refresh(ctx) == nil })
-	there, here := api.NewAdmin(a), api.NewAdmin(gateway)
+	there, here := admin.NewAdmin(a), admin.NewAdmin(gateway)
 	stage := func(zone string) {
 		must(t, errOf(there.StageChange(ctx, &ringdv1.StageChangeRequest{Changes: []*ringdv1.MemberChange{{Member: "a", Zone: &zone}}})))
 	}

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -57,12 +57,12 @@ func TestGatewayIsAsked(t *testing.T) {
 	wait.Until(t, "all owners serve", func() bool { return errOf(front.Get(t.Context(), replica.Get{Key: k, Options: allOwners})) == nil })
 	put(t, front, k, "v")
 	equal(t, "values", values(t, front, k), []string{"v"})
-	equal(t, "disk", front.Disk(), api.Disk{})
-	equal(t, "hints", front.Transfers().Hints, api.HintTotals{})
+	equal(t, "disk", front.Disk(), admin.Disk{})
+	equal(t, "hints", front.Transfers().Hints, admin.HintTotals{})
 	equal(t, "partitions that lost data", front.Incomplete().Mending, 0)
 	failsWith(t, "salvage", front.Salvage(t.Context(), t.TempDir(), nil), replica.KindPrecondition)
-	must(t, front.CheckTrees(t.Context(), nil, func(p api.TreeProgress) { equal(t, "trees", p.PartitionsTotal, 0) }))
-	must(t, front.RepairIncomplete(t.Context(), nil, func(p api.IncompleteProgress) { equal(t, "losses", p.PartitionsTotal, 0) }))
+	must(t, front.CheckTrees(t.Context(), nil, func(p admin.TreeProgress) { equal(t, "trees", p.PartitionsTotal, 0) }))
+	must(t, front.RepairIncomplete(t.Context(), nil, func(p admin.IncompleteProgress) { equal(t, "losses", p.PartitionsTotal, 0) }))
 	probed := false
 	front.coord.ProbeQueues(func() { probed = true })
 	equal(t, "the probe of the lag has ended", probed, true)
@@ -75,7 +75,7 @@ func TestGatewayIsAsked(t *testing.T) {
 	agree(t, func() error { return members[0].Apply(t.Context(), state.Command{Stage: &weight}) })
 	shown := members[0].State()
 	commit := &ringdv1.CommitRequest{Epoch: &ringdv1.Epoch{Generation: shown.Ring.Epoch().Generation}, Revision: &shown.Revision}
-	agreeAsAdmin(t, func() error { return errOf(api.NewAdmin(front).Commit(t.Context(), commit)) })
+	agreeAsAdmin(t, func() error { return errOf(admin.NewAdmin(front).Commit(t.Context(), commit)) })
 }
 
 // TestGatewayIsRemovedAndComesBack: the cluster forgets a gateway that stays down. With the same directory,

@@ -4,35 +4,35 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/base/rawsock"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/ring"
 )
 
 // ioModes returns the I/O modes that the member uses for its disk and the network, for its status.
-func (m *Member) ioModes() api.IO {
+func (m *Member) ioModes() admin.IO {
 	if !m.serving.Load() {
-		return api.IO{}
+		return admin.IO{}
 	}
-	modes := api.IO{Sockets: socketMode(), Transport: transportMode(m.peers.Stats(), m.node.NameOf)}
+	modes := admin.IO{Sockets: socketMode(), Transport: transportMode(m.peers.Stats(), m.node.NameOf)}
 	if !m.isGateway() {
 		modes.Syncs = m.data.Syncs()
 	}
 	return modes
 }
 
-func socketMode() api.Way {
+func socketMode() admin.Way {
 	if !rawsock.Supported {
-		return api.Way{Name: "ordinary", Reason: "raw system calls need Linux"}
+		return admin.Way{Name: "ordinary", Reason: "raw system calls need Linux"}
 	}
-	return api.Way{Name: "raw"}
+	return admin.Way{Name: "raw"}
 }
 
 // transportMode reports whether client requests reach the connected members over direct connections
 // or over gRPC.
-func transportMode(links []peer.Stats, nameOf func(ring.MemberID) string) api.Way {
-	var mode api.Way
+func transportMode(links []peer.Stats, nameOf func(ring.MemberID) string) admin.Way {
+	var mode admin.Way
 	var indirect []string
 	for _, l := range links {
 		switch {
@@ -47,5 +47,5 @@ func transportMode(links []peer.Stats, nameOf func(ring.MemberID) string) api.Wa
 		return mode
 	}
 	slices.Sort(indirect)
-	return api.Way{Name: "grpc", Reason: "no direct connection to " + strings.Join(indirect, ", ")}
+	return admin.Way{Name: "grpc", Reason: "no direct connection to " + strings.Join(indirect, ", ")}
 }

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
@@ -39,15 +39,15 @@ func TestStatusTellsTheWays(t *testing.T) {
 			return &grpcOnlyConn{Conn: conn}, nil
 		}
 	})
-	equal(t, "syncs", m.Self().IO.Syncs, api.Way{Name: "blocking", Reason: "the configuration asks for it"})
-	equal(t, "transport without other members", m.Self().IO.Transport, api.Way{})
+	equal(t, "syncs", m.Self().IO.Syncs, admin.Way{Name: "blocking", Reason: "the configuration asks for it"})
+	equal(t, "transport without other members", m.Self().IO.Transport, admin.Way{})
 	for _, c := range []struct {
 		name     string
 		hasProxy bool
-		want     api.Way
+		want     admin.Way
 	}{
-		{"b", false, api.Way{Name: "direct"}},
-		{"c", true, api.Way{Name: "grpc", Reason: "no direct connection to c"}},
+		{"b", false, admin.Way{Name: "direct"}},
+		{"c", true, admin.Way{Name: "grpc", Reason: "no direct connection to c"}},
 	} {
 		hasProxy.Store(c.hasProxy)
 		startMemberWith(t, c.name, func(*Config) {}, m.Endpoints().GRPC)

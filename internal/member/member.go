@@ -35,7 +35,8 @@ import (
 	"github.com/ringd/ringd/internal/site"
 )
 
-// Member is a running member of a cluster. It wires its parts together, and passes the calls of package api on to them.
+// Member is a running member of a cluster. It wires its parts together, and passes the calls of
+// packages request and admin on to them.
 type Member struct {
 	sharedState
 	// ownServices lists the services that this member runs.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
@@ -53,7 +53,7 @@ func TestMessagesBetweenMembers(t *testing.T) {
 	})
 	t.Run("inspect", func(t *testing.T) {
 		k := keyIn(a, "default", 3)
-		inspect := func(ctx context.Context) []api.Copy {
+		inspect := func(ctx context.Context) []admin.Copy {
 			copies, err := a.Inspect(ctx, k)
 			must(t, err)
 			return copies
@@ -63,7 +63,7 @@ func TestMessagesBetweenMembers(t *testing.T) {
 		if c := copies[0]; c.Owner != b.dir.ID() || !c.Object.Live() || c.Bytes == 0 || c.Err != nil {
 			t.Errorf("the owner with the key: %+v", c)
 		}
-		equal(t, "the owner without the key", copies[1], api.Copy{Owner: a.dir.ID()})
+		equal(t, "the owner without the key", copies[1], admin.Copy{Owner: a.dir.ID()})
 		refuse[replica.Read](t, atB, replica.KindStorage, always)
 		failsWith(t, "a broken disk", inspect(t.Context())[0].Err, replica.KindStorage)
 		atB.set(t, func(env replica.Envelope, back peer.Answerer) bool {

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/ring"
 )
@@ -26,7 +26,7 @@ func startThree(t *testing.T) (a, b, c *Member) {
 
 func stageAt(ctx context.Context, at *Member, name string, action ringdv1.MemberChange_Action) error {
 	change := &ringdv1.MemberChange{Member: name, Action: action}
-	return errOf(api.NewAdmin(at).StageChange(ctx, &ringdv1.StageChangeRequest{Changes: []*ringdv1.MemberChange{change}}))
+	return errOf(admin.NewAdmin(at).StageChange(ctx, &ringdv1.StageChangeRequest{Changes: []*ringdv1.MemberChange{change}}))
 }
 
 // A stopped member is not given up while another owner, which runs, has lost its data.
@@ -62,17 +62,17 @@ func TestNewDiskIsRefusedBesideAnIncompleteOwner(t *testing.T) {
 	})
 
 	agreeAsAdmin(t, func() error { return stageAt(t.Context(), a, "c", ringdv1.MemberChange_REMOVE) })
-	admin := api.NewAdmin(a)
+	service := admin.NewAdmin(a)
 	var plan *ringdv1.PlanResponse
 	agreeAsAdmin(t, func() (err error) {
-		plan, err = admin.Plan(t.Context(), &ringdv1.PlanRequest{})
+		plan, err = service.Plan(t.Context(), &ringdv1.PlanRequest{})
 		return err
 	})
 	equal(t, "the plan warns: "+plan.DataLoss, strings.Contains(plan.DataLoss, hasLost), true)
 	commit := &ringdv1.CommitRequest{Epoch: plan.Epoch, Revision: &plan.Revision}
-	isRefused("a plain commit", hasLost, func(ctx context.Context) error { return errOf(admin.Commit(ctx, commit)) })
+	isRefused("a plain commit", hasLost, func(ctx context.Context) error { return errOf(service.Commit(ctx, commit)) })
 	commit.AcceptDataLoss = true
-	agreeAsAdmin(t, func() error { return errOf(admin.Commit(t.Context(), commit)) })
+	agreeAsAdmin(t, func() error { return errOf(service.Commit(t.Context(), commit)) })
 }
 
 // After an aborted replacement, the old member is listed under another name. Its host is still known by its own.

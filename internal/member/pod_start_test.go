@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/internal/member/pods"
 	"github.com/ringd/ringd/internal/testing/kubemock"
@@ -45,7 +45,7 @@ func TestPodsComeAndGo(t *testing.T) {
 	warns := func(words string) {
 		t.Helper()
 		wait.For(t, "a warning of status", func(ctx context.Context) error {
-			s, err := api.NewAdmin(started[0]).Status(ctx, &ringdv1.StatusRequest{})
+			s, err := admin.NewAdmin(started[0]).Status(ctx, &ringdv1.StatusRequest{})
 			if all := strings.Join(s.GetWarnings(), "; "); err == nil && (!strings.Contains(all, words) || words == "" && all != "") {
 				return fmt.Errorf("the warnings are %q", all)
 			}
@@ -116,8 +116,8 @@ func TestPodsComeAndGo(t *testing.T) {
 		return err == nil && strings.Contains(h.GetSummary(), "data_set_aside (ringd-4)")
 	})
 	former := datadir.FormerDirs(started[4].config.DataDir)[0].Path
-	must(t, pods.DeleteIfSalvaged(started[4].config.DataDir, former, api.SalvageProgress{StrictKeysDiffering: 1})) // keeps it for the next line
-	must(t, started[4].Salvage(t.Context(), former, func(api.SalvageProgress) {}))
+	must(t, pods.DeleteIfSalvaged(started[4].config.DataDir, former, admin.SalvageProgress{StrictKeysDiffering: 1})) // keeps it for the next line
+	must(t, started[4].Salvage(t.Context(), former, func(admin.SalvageProgress) {}))
 	equal(t, "directories after the salvage", len(datadir.FormerDirs(started[4].config.DataDir)), 0)
 	equal(t, "the value", strings.Join(values(t, started[4], key("k")), ","), "v")
 

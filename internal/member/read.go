@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/monitor/reading"
@@ -28,7 +27,7 @@ func (m *Member) read() *reading.Reading {
 		Requests:      m.metrics.CountRequests(),
 		Admission:     m.admitter.Read(),
 		Refusals:      m.admitter.Pacer().Refusals(),
-		Limits:        api.Load(m.core.Load()),
+		Limits:        m.core.Load(),
 		Connections:   m.conns.Read(),
 		Access:        m.access.Read(),
 		Process:       m.readProcess(),

@@ -3,7 +3,7 @@ package member
 import (
 	"context"
 
-	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/member/pods"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -23,25 +23,29 @@ func (m *Member) withMaintenance(ctx context.Context, do func(context.Context) e
 	return do(ctx)
 }
 
-// Repair implements api.Backend.
-func (m *Member) Repair(ctx context.Context, what api.RepairScope, report func(api.RepairProgress)) error {
+// Repair implements admin.Backend.
+func (m *Member) Repair(ctx context.Context, what admin.RepairScope, report func(admin.RepairProgress)) error {
 	return m.withMaintenance(ctx, func(ctx context.Context) error { return m.maintenance.Repair(ctx, what, report) })
 }
 
-// Verify implements api.Backend.
-func (m *Member) Verify(ctx context.Context, what api.RepairScope, list bool, report func(api.VerifyProgress)) error {
+// Verify implements admin.Backend.
+func (m *Member) Verify(
+	ctx context.Context, what admin.RepairScope, list bool, report func(admin.VerifyProgress),
+) error {
 	return m.withMaintenance(ctx, func(ctx context.Context) error {
 		return m.maintenance.Verify(ctx, what, list, report)
 	})
 }
 
-// CheckTrees implements api.Backend.
-func (m *Member) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(api.TreeProgress)) error {
+// CheckTrees implements admin.Backend.
+func (m *Member) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(admin.TreeProgress)) error {
 	return m.withMaintenance(ctx, func(ctx context.Context) error { return m.maintenance.CheckTrees(ctx, p, report) })
 }
 
-// RepairIncomplete implements api.Backend.
-func (m *Member) RepairIncomplete(ctx context.Context, p *ring.PartitionID, report func(api.IncompleteProgress)) error {
+// RepairIncomplete implements admin.Backend.
+func (m *Member) RepairIncomplete(
+	ctx context.Context, p *ring.PartitionID, report func(admin.IncompleteProgress),
+) error {
 	return m.withMaintenance(ctx, func(ctx context.Context) error {
 		return m.maintenance.RepairIncomplete(ctx, p, report)
 	})
@@ -52,26 +56,28 @@ func (m *Member) DropBucket(ctx context.Context, p ring.PartitionID, bucket repl
 	return m.withMaintenance(ctx, func(ctx context.Context) error { return m.maintenance.DropBucket(ctx, p, bucket) })
 }
 
-// Salvage implements api.Backend.
-func (m *Member) Salvage(ctx context.Context, directory string, report func(api.SalvageProgress)) error {
+// Salvage implements admin.Backend.
+func (m *Member) Salvage(ctx context.Context, directory string, report func(admin.SalvageProgress)) error {
 	return m.salvage(ctx, directory, false, report)
 }
 
-// SalvageWithStrictKeys implements api.Backend.
-func (m *Member) SalvageWithStrictKeys(ctx context.Context, directory string, report func(api.SalvageProgress)) error {
+// SalvageWithStrictKeys implements admin.Backend.
+func (m *Member) SalvageWithStrictKeys(
+	ctx context.Context, directory string, report func(admin.SalvageProgress),
+) error {
 	return m.salvage(ctx, directory, true, report)
 }
 
 func (m *Member) salvage(
-	ctx context.Context, directory string, writesStrictKeys bool, report func(api.SalvageProgress),
+	ctx context.Context, directory string, writesStrictKeys bool, report func(admin.SalvageProgress),
 ) error {
 	if m.isGateway() {
 		return replica.Errorf(replica.KindPrecondition, "member %s is a gateway, and stores no data: run the salvage at a storage member",
 			m.config.Name)
 	}
 	return m.withMaintenance(ctx, func(ctx context.Context) error {
-		var last api.SalvageProgress
-		record := func(p api.SalvageProgress) {
+		var last admin.SalvageProgress
+		record := func(p admin.SalvageProgress) {
 			last = p
 			report(p)
 		}
@@ -82,15 +88,15 @@ func (m *Member) salvage(
 	})
 }
 
-// Transfers implements api.Backend.
-func (m *Member) Transfers() api.Transfers {
+// Transfers implements admin.Backend.
+func (m *Member) Transfers() admin.Transfers {
 	if !m.serving.Load() {
-		return api.Transfers{}
+		return admin.Transfers{}
 	}
 	return m.maintenance.Transfers()
 }
 
-// AwaitHints waits briefly for hinted handoff, and returns how many hints the member still keeps.
+// AwaitHints implements admin.Backend.
 func (m *Member) AwaitHints(ctx context.Context) (left int64, _ error) {
 	if !m.serving.Load() {
 		return 0, errNotServing
@@ -98,11 +104,11 @@ func (m *Member) AwaitHints(ctx context.Context) (left int64, _ error) {
 	return m.maintenance.AwaitHints(ctx)
 }
 
-// Incomplete implements api.Backend.
-func (m *Member) Incomplete() api.Incomplete {
+// Incomplete implements admin.Backend.
+func (m *Member) Incomplete() admin.Incomplete {
 	if !m.serving.Load() {
-		return api.Incomplete{}
+		return admin.Incomplete{}
 	}
 	s := m.maintenance.Status()
-	return api.Incomplete{Mending: len(s.Mending), Stuck: s.Lost}
+	return admin.Incomplete{Mending: len(s.Mending), Stuck: s.Lost}
 }

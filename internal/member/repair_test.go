@@ -7,19 +7,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
 // verify returns the last progress of Verify, with the differences and failures of all reports.
-func verify(t *testing.T, m *Member, scope api.RepairScope, list bool) (sum api.VerifyProgress) {
+func verify(t *testing.T, m *Member, scope admin.RepairScope, list bool) (sum admin.VerifyProgress) {
 	t.Helper()
-	must(t, m.Verify(t.Context(), scope, list, func(p api.VerifyProgress) {
+	must(t, m.Verify(t.Context(), scope, list, func(p admin.VerifyProgress) {
 		p.Differences, p.Unreachable = append(sum.Differences, p.Differences...), append(sum.Unreachable, p.Unreachable...)
 		sum = p
 	}))
@@ -42,28 +42,28 @@ func TestRepairRequests(t *testing.T) {
 		storeAt(t, a, k)
 	}
 	put(t, a, key("same"), "v")
-	repair := func(scope api.RepairScope) (last api.RepairProgress) {
-		must(t, a.Repair(ctx, scope, func(p api.RepairProgress) { last = p }))
+	repair := func(scope admin.RepairScope) (last admin.RepairProgress) {
+		must(t, a.Repair(ctx, scope, func(p admin.RepairProgress) { last = p }))
 		return last
 	}
 
 	t.Run("wrong scopes", func(t *testing.T) {
 		beyond := new(ring.PartitionID(8))
-		for kind, scope := range map[replica.Kind]api.RepairScope{replica.KindInvalid: {Partition: beyond}, replica.KindNotFound: {BucketType: "none"}} {
-			failsWith(t, "repair", a.Repair(ctx, scope, func(api.RepairProgress) {}), kind)
-			failsWith(t, "verify", a.Verify(ctx, scope, false, func(api.VerifyProgress) {}), kind)
+		for kind, scope := range map[replica.Kind]admin.RepairScope{replica.KindInvalid: {Partition: beyond}, replica.KindNotFound: {BucketType: "none"}} {
+			failsWith(t, "repair", a.Repair(ctx, scope, func(admin.RepairProgress) {}), kind)
+			failsWith(t, "verify", a.Verify(ctx, scope, false, func(admin.VerifyProgress) {}), kind)
 		}
-		failsWith(t, "trees", a.CheckTrees(ctx, beyond, func(api.TreeProgress) {}), replica.KindInvalid)
+		failsWith(t, "trees", a.CheckTrees(ctx, beyond, func(admin.TreeProgress) {}), replica.KindInvalid)
 	})
 	t.Run("a cancelled request fails", func(t *testing.T) {
-		failsWith(t, "repair", a.Repair(cancelled(), api.RepairScope{}, func(api.RepairProgress) {}), replica.KindUnavailable)
-		failsWith(t, "verify", a.Verify(cancelled(), api.RepairScope{}, false, func(api.VerifyProgress) {}), replica.KindUnavailable)
-		failsWith(t, "trees", a.CheckTrees(cancelled(), nil, func(api.TreeProgress) {}), replica.KindUnavailable)
-		failsWith(t, "incomplete", a.RepairIncomplete(cancelled(), nil, func(api.IncompleteProgress) {}), replica.KindUnavailable)
+		failsWith(t, "repair", a.Repair(cancelled(), admin.RepairScope{}, func(admin.RepairProgress) {}), replica.KindUnavailable)
+		failsWith(t, "verify", a.Verify(cancelled(), admin.RepairScope{}, false, func(admin.VerifyProgress) {}), replica.KindUnavailable)
+		failsWith(t, "trees", a.CheckTrees(cancelled(), nil, func(admin.TreeProgress) {}), replica.KindUnavailable)
+		failsWith(t, "incomplete", a.RepairIncomplete(cancelled(), nil, func(admin.IncompleteProgress) {}), replica.KindUnavailable)
 	})
 	t.Run("verify", func(t *testing.T) {
-		equal(t, "everything", verify(t, a, api.RepairScope{}, false), api.VerifyProgress{PartitionsTotal: 8, PartitionsDone: 8, KeysCompared: 5, KeysDiffer: 4})
-		found := verify(t, b, api.RepairScope{BucketType: "other"}, true).Differences
+		equal(t, "everything", verify(t, a, admin.RepairScope{}, false), admin.VerifyProgress{PartitionsTotal: 8, PartitionsDone: 8, KeysCompared: 5, KeysDiffer: 4})
+		found := verify(t, b, admin.RepairScope{BucketType: "other"}, true).Differences
 		equal(t, "differences", len(found), 2)
 		for _, d := range found {
 			if d.Key.Type != "other" || d.Partition != a.State().Partition(d.Key) || d.Copies[0].Owner != a.dir.ID() || !d.Copies[0].Object.Live() || d.Copies[1].Object.Live() {
@@ -73,22 +73,22 @@ func TestRepairRequests(t *testing.T) {
 	})
 	t.Run("repair", func(t *testing.T) {
 		refuse[replica.BeginExchange](t, c.filters[b], replica.KindStorage, 1)
-		failed := repair(api.RepairScope{Partition: &p})
+		failed := repair(admin.RepairScope{Partition: &p})
 		equal(t, "sessions", []int{failed.SessionsTotal, failed.SessionsDone, failed.SessionsFailed}, []int{1, 0, 1})
 		says(t, failed.LastError, "refused by the test")
 
 		refuse[replica.BeginExchange](t, c.filters[b], replica.KindOverloaded, 1) // a busy vnode is asked again
-		one := repair(api.RepairScope{Partition: &p, BucketType: "other"})
+		one := repair(admin.RepairScope{Partition: &p, BucketType: "other"})
 		for i, k := range keys {
 			equal(t, fmt.Sprint("repaired ", k), holds(b, k), i == 0)
 		}
-		all := repair(api.RepairScope{})
-		equal(t, "progress", all, api.RepairProgress{
+		all := repair(admin.RepairScope{})
+		equal(t, "progress", all, admin.RepairProgress{
 			SessionsTotal: len(pairs), SessionsDone: len(pairs), KeysDiffered: 3, ObjectsSent: 3,
 			BytesSent: max(all.BytesSent, 1), BytesRead: max(all.BytesRead, 1),
 		})
 		totals := a.Transfers().AntiEntropy
-		equal(t, "totals", totals, api.AntiEntropyTotals{
+		equal(t, "totals", totals, admin.AntiEntropyTotals{
 			Sessions: int64(len(pairs) + 1), SessionsFailed: 1, ObjectsSent: 4, KeysDiffered: 4,
 			BytesSent: one.BytesSent + all.BytesSent, BytesRead: max(totals.BytesRead, one.BytesRead+all.BytesRead), Oldest: totals.Oldest,
 		})
@@ -96,7 +96,7 @@ func TestRepairRequests(t *testing.T) {
 	t.Run("verify with an owner that fails once", func(t *testing.T) {
 		c.set(t, func(s *state.Settings) { s.TransferConcurrency = 1 })
 		refuse[replica.ScanHeads](t, c.filters[b], replica.KindStorage, 1)
-		equal(t, "failures", len(verify(t, a, api.RepairScope{}, false).Unreachable), 1)
+		equal(t, "failures", len(verify(t, a, admin.RepairScope{}, false).Unreachable), 1)
 	})
 	t.Run("trees", func(t *testing.T) {
 		unindexed := []replica.Key{keyIn(a, "default", p), keyIn(a, "default", q)}
@@ -106,16 +106,16 @@ func TestRepairRequests(t *testing.T) {
 		setRecord(t, b.data.Engine(), dataKey(p, unindexed[0]), deletion)
 		setRecord(t, b.data.Engine(), dataKey(q, unindexed[1]), deletion)
 		setRecord(t, b.data.Engine(), dataKey(q, keyIn(a, "default", q)), object(1))
-		var sum api.TreeProgress
-		must(t, b.CheckTrees(ctx, nil, func(p api.TreeProgress) {
+		var sum admin.TreeProgress
+		must(t, b.CheckTrees(ctx, nil, func(p admin.TreeProgress) {
 			p.Wrong = append(sum.Wrong, p.Wrong...)
 			sum = p
 		}))
-		equal(t, "progress", sum, api.TreeProgress{PartitionsTotal: 8, PartitionsDone: 8, KeysChecked: 8, EntriesWrong: 2, SumsWrong: 1, Wrong: unindexed})
+		equal(t, "progress", sum, admin.TreeProgress{PartitionsTotal: 8, PartitionsDone: 8, KeysChecked: 8, EntriesWrong: 2, SumsWrong: 1, Wrong: unindexed})
 	})
 	t.Run("Close ends a request", func(t *testing.T) {
 		held := hold[replica.BeginExchange](t, c.filters[b])
-		result := async(func() error { return a.Repair(ctx, api.RepairScope{}, func(api.RepairProgress) {}) })
+		result := async(func() error { return a.Repair(ctx, admin.RepairScope{}, func(admin.RepairProgress) {}) })
 		receive(t, "a comparison", held)
 		stop(t, a)
 		failsWith(t, "repair", receive(t, "the end", result), replica.KindUnavailable)
@@ -130,11 +130,11 @@ func TestRepairOfCopies(t *testing.T) {
 	b := startMember(t, "b", a.Endpoints().GRPC)
 	c.create(t, replica.NewBucketTypeEverywhere("all", 1))
 	connect(t, a, b)
-	k, scope := keyIn(a, "all", 7), api.RepairScope{Partition: new(ring.PartitionID(7))}
-	must(t, a.Repair(t.Context(), scope, func(api.RepairProgress) {}))
+	k, scope := keyIn(a, "all", 7), admin.RepairScope{Partition: new(ring.PartitionID(7))}
+	must(t, a.Repair(t.Context(), scope, func(admin.RepairProgress) {}))
 	storeAt(t, a, k)
 	equal(t, "keys that differ", verify(t, a, scope, false).KeysDiffer, 1)
-	must(t, a.Repair(t.Context(), scope, func(api.RepairProgress) {}))
+	must(t, a.Repair(t.Context(), scope, func(admin.RepairProgress) {}))
 	equal(t, "the copy has the key", holds(b, k), true)
 }
 
@@ -148,8 +148,8 @@ func TestAcceptingALoss(t *testing.T) {
 		must(t, os.RemoveAll(m.dir.Path("store")))
 		m.config.StartWithin = 0
 	}
-	accept := func(m *Member, p ring.PartitionID) (last api.IncompleteProgress) {
-		must(t, m.RepairIncomplete(t.Context(), &p, func(p api.IncompleteProgress) { last = p }))
+	accept := func(m *Member, p ring.PartitionID) (last admin.IncompleteProgress) {
+		must(t, m.RepairIncomplete(t.Context(), &p, func(p admin.IncompleteProgress) { last = p }))
 		return last
 	}
 	refuses := func(m *Member, words string) {
@@ -172,10 +172,10 @@ func TestAcceptingALoss(t *testing.T) {
 	b.serving.Store(false)
 	refuses(a, "stopping")
 	b.serving.Store(true)
-	equal(t, "progress", accept(a, 3), api.IncompleteProgress{PartitionsTotal: 1, Accepted: []ring.PartitionID{3}})
+	equal(t, "progress", accept(a, 3), admin.IncompleteProgress{PartitionsTotal: 1, Accepted: []ring.PartitionID{3}})
 	must(t, failureOf(ask(t, a, a, 3, replica.Read{Key: key("k")})))
 	failsWith(t, "another partition", failureOf(ask(t, a, a, 4, replica.Read{Key: key("k")})), replica.KindUnavailable)
-	equal(t, "a second request", accept(a, 3), api.IncompleteProgress{})
+	equal(t, "a second request", accept(a, 3), admin.IncompleteProgress{})
 	p := accept(b, 3) // b now has a complete source, and needs to accept nothing
 	equal(t, "complete partitions", len(p.Complete), p.PartitionsTotal)
 }

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -63,7 +63,7 @@ func TestWritesAfterARestoreOutlastALaterSnapshot(t *testing.T) {
 		putOnMajority(t, a, strictKey(i%strictKeys), "between the snapshots")
 	}
 	// This repair fails for b, but puts the writes of a into the seen vector of c.
-	_ = a.Repair(t.Context(), api.RepairScope{Partition: new(ring.PartitionID(3))}, func(api.RepairProgress) {})
+	_ = a.Repair(t.Context(), admin.RepairScope{Partition: new(ring.PartitionID(3))}, func(admin.RepairProgress) {})
 	snapshotC := snapshotOf(t, c)
 	stop(t, a)
 
@@ -79,7 +79,7 @@ func TestWritesAfterARestoreOutlastALaterSnapshot(t *testing.T) {
 	wait.Until(t, "the start of b is recorded", b.node.Committed)
 	startBeside(t, snapshotC, a)
 	wait.For(t, "a repair succeeds", func(ctx context.Context) error {
-		return a.Repair(ctx, api.RepairScope{}, func(api.RepairProgress) {})
+		return a.Repair(ctx, admin.RepairScope{}, func(admin.RepairProgress) {})
 	})
 	strict := strictClientOf(t, a, "strict")
 	for i, k := range plainKeys {

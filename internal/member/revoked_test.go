@@ -17,11 +17,11 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/certs"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -170,7 +170,7 @@ func TestOnlyAnOperatorRevokesAGatewaysCertificate(t *testing.T) {
 	}
 	run(own)
 	run(own) // The cluster removes the former gateway by itself.
-	must(t, errOf(api.NewAdmin(s.Member).RemoveMember(t.Context(), &ringdv1.RemoveMemberRequest{Member: "front"})))
+	must(t, errOf(admin.NewAdmin(s.Member).RemoveMember(t.Context(), &ringdv1.RemoveMemberRequest{Member: "front"})))
 	s.checkRevoked(t, "front", own)
 	run(shared)
 }

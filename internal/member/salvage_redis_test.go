@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -52,8 +52,8 @@ func TestSalvageRedisKeys(t *testing.T) {
 			setRecord(t, store, dataKey(a.State().Partition(k), k), causal.AppendObject(nil, o))
 		}
 		must(t, store.Close())
-		var p api.SalvageProgress
-		must(t, a.salvage(t.Context(), old.config.DataDir, writes, func(latest api.SalvageProgress) { p = latest }))
+		var p admin.SalvageProgress
+		must(t, a.salvage(t.Context(), old.config.DataDir, writes, func(latest admin.SalvageProgress) { p = latest }))
 		lastError = fmt.Sprint(p.LastError)
 		got := counts{p.StrictKeysMissing, p.StrictKeysWritten, p.StrictKeysDiffering, p.ObjectsLeft}
 		equal(t, "counts; last error: "+lastError, got, want)

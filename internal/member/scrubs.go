@@ -3,8 +3,8 @@ package member
 import (
 	"context"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 )
 
 // scrubServer serves ringd.v1.Scrubs.
@@ -23,7 +23,7 @@ func (s scrubServer) StartScrub(
 		return err
 	})
 	if err != nil {
-		return nil, api.StatusOf(err)
+		return nil, grpcfront.StatusOf(err)
 	}
 	return &ringdv1.StartScrubResponse{Completed: uint64(completed)}, nil
 }
@@ -34,7 +34,7 @@ func (s scrubServer) DescribeScrub(
 ) (*ringdv1.DescribeScrubResponse, error) {
 	_, leave, err := s.member.enter()
 	if err != nil {
-		return nil, api.StatusOf(err)
+		return nil, grpcfront.StatusOf(err)
 	}
 	defer leave()
 	scrub := s.member.maintenance.Status().Scrub

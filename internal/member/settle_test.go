@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/quorum"
@@ -64,7 +64,7 @@ func awaitSettled(t *testing.T, m *Member, value string, keys ...replica.Key) {
 }
 
 func isSettled(t *testing.T, m *Member, value string, k replica.Key) bool {
-	differs := func(c api.Copy) bool {
+	differs := func(c admin.Copy) bool {
 		var has []byte
 		if s := c.Object.State(); s != nil {
 			has = s.Value
@@ -72,7 +72,7 @@ func isSettled(t *testing.T, m *Member, value string, k replica.Key) bool {
 		return c.Err == nil && (c.Object.IsUnsettled() || string(has) != value)
 	}
 	copies, err := m.Inspect(t.Context(), k)
-	return err == nil && !slices.ContainsFunc(copies, differs) && slices.ContainsFunc(copies, func(c api.Copy) bool { return c.Err == nil })
+	return err == nil && !slices.ContainsFunc(copies, differs) && slices.ContainsFunc(copies, func(c admin.Copy) bool { return c.Err == nil })
 }
 
 // keysIn returns a new key in each of the first partitions.

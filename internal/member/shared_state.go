@@ -59,7 +59,7 @@ type sharedState struct {
 
 func (f *sharedState) isGateway() bool { return f.config.Role == state.RoleGateway }
 
-// State implements api.Backend. It returns nil until the member has checked that its data directory
+// State implements admin.Backend. It returns nil until the member has checked that its data directory
 // is not an outdated copy, because the state in such a copy may be wrong.
 func (f *sharedState) State() *state.State {
 	if !f.dirChecked.Load() {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"encoding/json"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/base/memory"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/member/cuts"
 	"github.com/ringd/ringd/internal/member/quotas"
 	"github.com/ringd/ringd/internal/member/stopcheck"
@@ -22,7 +22,7 @@ func (m *Member) newSites() *site.Service {
 		Member:   mirrorAdapter{m},
 		Waits:    m.waits,
 		Imports:  m.limits[memory.SiteImports],
-		StatusOf: api.StatusOf,
+		StatusOf: grpcfront.StatusOf,
 	})
 }
 

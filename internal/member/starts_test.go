@@ -24,12 +24,12 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/member/data"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/peer/wire"
@@ -105,7 +105,7 @@ func TestStartAppliesTheConfig(t *testing.T) {
 	equal(t, "gossip key", string(passed.FieldByName("GossipKey").Bytes()), "0123456789abcdef")
 	equal(t, "bootstrap wait", time.Duration(passed.FieldByName("BootstrapWait").Int()), time.Hour)
 	equal(t, "partitions", m.State().Ring.Partitions(), 16)
-	equal(t, "repair before the first commit", m.Repair(t.Context(), api.RepairScope{}, func(api.RepairProgress) {}), m.State().CheckOwners())
+	equal(t, "repair before the first commit", m.Repair(t.Context(), admin.RepairScope{}, func(admin.RepairProgress) {}), m.State().CheckOwners())
 
 	for _, want := range []codes.Code{codes.OK, codes.ResourceExhausted} {
 		conn, err := grpc.NewClient("passthrough:///"+at.GRPC, grpc.WithTransportCredentials(insecure.NewCredentials()))

@@ -24,12 +24,12 @@ func (m *Member) newStopChecker() *stopcheck.Checker {
 	})
 }
 
-// RebuildSources is the optional method of api.Backend, and cluster.Config.RebuildSources.
+// RebuildSources implements admin.Backend. It is also cluster.Config.RebuildSources.
 func (m *Member) RebuildSources(ctx context.Context, lost ring.MemberID) map[ring.MemberID]bool {
 	return m.stopChecker.RebuildSources(ctx, lost)
 }
 
-// IncompleteOwners is the optional method of api.Backend.
+// IncompleteOwners implements admin.Backend.
 func (m *Member) IncompleteOwners(ctx context.Context) map[ring.PartitionID][]ring.MemberID {
 	return m.stopChecker.IncompleteOwners(ctx)
 }

@@ -9,10 +9,10 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -202,15 +202,15 @@ func strictBatches(t *testing.T, clients []strictClient) {
 func strictRepair(t *testing.T, c *testCluster) {
 	const p = 5
 	leader, behind, k := c.owner(p, 0), c.owner(p, 2), keyIn(c.members[0], "three", p)
-	scope := api.RepairScope{Partition: new(ring.PartitionID(p))}
+	scope := admin.RepairScope{Partition: new(ring.PartitionID(p))}
 	differs := func() bool {
-		return slices.ContainsFunc(verify(t, leader, scope, true).Differences, func(d api.Difference) bool { return d.Key == k })
+		return slices.ContainsFunc(verify(t, leader, scope, true).Differences, func(d admin.Difference) bool { return d.Key == k })
 	}
 	missed := refuse[replica.Accept](t, c.filters[behind], replica.KindUnavailable, always)
 	strictClientOf(t, leader, "three").put(k.Key, "v")
 	wait.Until(t, "the owner has missed the write", func() bool { return missed.Load() > 0 })
 	equal(t, "the owners differ", differs(), true)
-	must(t, leader.Repair(t.Context(), scope, func(api.RepairProgress) {}))
+	must(t, leader.Repair(t.Context(), scope, func(admin.RepairProgress) {}))
 	equal(t, "the owners differ after the repair", differs(), false)
 }
 

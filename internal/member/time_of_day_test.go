@@ -6,13 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/access/admission"
-	"github.com/ringd/ringd/internal/member/coordinator"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -54,7 +53,7 @@ func TestUnconfirmedClockDestroysNothing(t *testing.T) {
 		p++
 	}
 	ctx := t.Context()
-	kv := func() *api.KV { return api.NewKV(a, forKV{a.admitter}) } // a is started again below
+	kv := func() ringdv1.KVServer { return servicesOf(a).kv } // a is started again below
 	var keys []*ringdv1.Key
 	for _, k := range []replica.Key{keyIn(a, "strict", p), keyIn(a, "lone", p)} {
 		keys = append(keys, &ringdv1.Key{BucketType: k.Type, Bucket: []byte(k.Bucket), Key: []byte(k.Key)})
@@ -76,7 +75,7 @@ func TestUnconfirmedClockDestroysNothing(t *testing.T) {
 			t.Errorf("a listing gives %+v, %v", names, err)
 		}
 		for _, bucket := range [][]byte{k.Bucket, nil} {
-			_, err := api.NewRecords(kv()).Scan(ctx, &ringdv1.ScanRequest{BucketType: k.BucketType, Bucket: bucket, Partition: uint32(p)})
+			_, err := servicesOf(a).records.Scan(ctx, &ringdv1.ScanRequest{BucketType: k.BucketType, Bucket: bucket, Partition: uint32(p)})
 			refusedWith(t, err, codes.Unavailable, "whether the value has expired")
 		}
 	}
@@ -86,7 +85,7 @@ func TestUnconfirmedClockDestroysNothing(t *testing.T) {
 
 	// The gateway knows the time, but only the leader of a strict key may let its value expire.
 	wait.Until(t, "the gateway is refused by the leader", func() bool {
-		r, err := api.NewKV(front, forKV{front.admitter}).Get(ctx, &ringdv1.GetRequest{Key: keys[0]})
+		r, err := servicesOf(front).kv.Get(ctx, &ringdv1.GetRequest{Key: keys[0]})
 		if err == nil {
 			t.Fatalf("the gateway answers %v", r)
 		}
@@ -115,11 +114,24 @@ func TestOnlyMemberKnowsTheTime(t *testing.T) {
 	equal(t, "the member knows the time", startConfig(t, a.config).TimeOfDay().Known(), true)
 }
 
-// forKV makes an admitter an api.Admission.
-type forKV struct{ *coordinator.Admitter }
-
-func (a forKV) Admit(c admission.Class, bucketType string, r api.Applicant) {
-	a.Admitter.Admit(admission.Ticket{Class: c, BucketType: bucketType}, r)
+// dataServices are gRPC services of one member. Unlike a client, a direct call never fails over to another member.
+type dataServices struct {
+	kv      ringdv1.KVServer
+	records ringdv1.RecordsServer
 }
 
-func (a forKV) Leave(c admission.Class) { a.Admitter.Leave(c, 0) }
+func servicesOf(m *Member) *dataServices {
+	s := new(dataServices)
+	grpcfront.Register(s, m.core)
+	return s
+}
+
+// RegisterService implements grpc.ServiceRegistrar.
+func (s *dataServices) RegisterService(_ *grpc.ServiceDesc, service any) {
+	switch service := service.(type) {
+	case ringdv1.KVServer:
+		s.kv = service
+	case ringdv1.RecordsServer:
+		s.records = service
+	}
+}

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/monitor/alarm"
 	"github.com/ringd/ringd/internal/monitor/hot"
 	"github.com/ringd/ringd/replica"
@@ -42,7 +42,7 @@ func (s *Service) Overview(ctx context.Context, r *ringdv1.OverviewRequest) (*ri
 	answers, unanswered, err := gather[ringdv1.OverviewResponse](ctx, s.m, queryOverview,
 		&ringdv1.OverviewRequest{HistorySeconds: seconds})
 	if err != nil {
-		return nil, api.StatusOf(err)
+		return nil, grpcfront.StatusOf(err)
 	}
 	out := &ringdv1.OverviewResponse{Health: healthOf(answers, unanswered)}
 	for _, a := range answers {
@@ -70,12 +70,12 @@ func (s *Service) Runbook(context.Context, *ringdv1.RunbookRequest) (*ringdv1.Ru
 // Events implements ringdv1.MonitorServer.
 func (s *Service) Events(ctx context.Context, r *ringdv1.EventsRequest) (*ringdv1.EventsResponse, error) {
 	if r.Level < 0 || r.Level > ringdv1.Level_LEVEL_ERROR {
-		return nil, api.StatusOf(replica.Invalid("level", "is %d: use LEVEL_INFO, LEVEL_WARNING or LEVEL_ERROR",
+		return nil, grpcfront.StatusOf(replica.Invalid("level", "is %d: use LEVEL_INFO, LEVEL_WARNING or LEVEL_ERROR",
 			r.Level))
 	}
 	answers, unanswered, err := gather[ringdv1.EventsResponse](ctx, s.m, queryEvents, r)
 	if err != nil {
-		return nil, api.StatusOf(err)
+		return nil, grpcfront.StatusOf(err)
 	}
 	out := &ringdv1.EventsResponse{Unanswered: unanswered, Cursors: make(map[string]uint64)}
 	for _, u := range unanswered {
@@ -121,7 +121,7 @@ func (s *Service) FollowEvents(r *ringdv1.EventsRequest, stream ringdv1.Monitor_
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
-			return api.StatusOf(ctx.Err())
+			return grpcfront.StatusOf(ctx.Err())
 		}
 	}
 }
@@ -140,15 +140,15 @@ const (
 func (s *Service) Top(ctx context.Context, r *ringdv1.TopRequest) (*ringdv1.TopResponse, error) {
 	switch {
 	case r.Limit > topMax:
-		return nil, api.StatusOf(replica.Invalid("limit", "is %d: use 1 to %d", r.Limit, topMax))
+		return nil, grpcfront.StatusOf(replica.Invalid("limit", "is %d: use 1 to %d", r.Limit, topMax))
 	case r.By < 0 || r.By > ringdv1.TopRequest_WORK:
-		return nil, api.StatusOf(replica.Invalid("by", "is %d: use WORK, REQUESTS, BYTES or SIBLINGS", r.By))
+		return nil, grpcfront.StatusOf(replica.Invalid("by", "is %d: use WORK, REQUESTS, BYTES or SIBLINGS", r.By))
 	}
 	limit := cmp.Or(r.Limit, topDefault)
 	answers, unanswered, err := gather[ringdv1.TopResponse](ctx, s.m, queryTop,
 		&ringdv1.TopRequest{By: r.By, Limit: topSurplus * limit})
 	if err != nil {
-		return nil, api.StatusOf(err)
+		return nil, grpcfront.StatusOf(err)
 	}
 	out := hot.Merge(answers, r.By, int(limit))
 	out.LargeCollections = mergeCollections(answers, int(limit))

@@ -23,19 +23,23 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// Member is what the core needs of the member that it runs in. Its errors are *replica.Error. The
-// methods mean what they mean in api.Backend.
+// Member is what the core needs of the member that it runs in. Its errors are *replica.Error.
 type Member interface {
 	records.Member
 	listing.Member
 	feeds.Member
 	idempotency.Member
 
+	// BeginGet and BeginWrite are the asynchronous forms of Get and Write. They call done() exactly
+	// once with the outcome, from any goroutine, possibly before they return. The callback must not
+	// block. The methods block only if the cluster state lacks the bucket type or the partitions'
+	// owners.
 	BeginGet(ctx context.Context, g replica.Get, done func(quorum.Result, error))
 	BeginWrite(ctx context.Context, w replica.Write, done func(quorum.Result, error))
 	// SendThen begins a write and does not wait for its outcome. The write continues when ctx ends.
 	// Unless SendThen returns an error, it calls ended() once, when the write is over.
 	SendThen(ctx context.Context, w replica.Write, ended func()) error
+	// Call forwards a call to a member that runs the service. The context has a deadline.
 	Call(ctx context.Context, call replica.Call) (replica.CallAnswer, error)
 }
 

@@ -14,17 +14,20 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/base/clock"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -79,7 +82,7 @@ func startStore(t *testing.T) *store {
 		types = append(types, &ringdv1.BucketType{Name: name, Data: kind})
 	}
 	for _, bucketType := range types {
-		_, err := api.NewAdmin(m).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: bucketType})
+		_, err := admin.NewAdmin(m).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: bucketType})
 		must(t, err)
 	}
 	s := &store{Member: m}
@@ -92,7 +95,7 @@ func startStore(t *testing.T) *store {
 // backend is the member as one service Records sees it. It notes the calls, and can make one of them fail.
 type backend struct {
 	*member.Member
-	records *api.Records
+	records ringdv1.RecordsServer
 
 	pageMax     int    // bounds the pages of Parts, Scan and List, unless it is 0
 	failAt      int    // the call that fails, counted from 1
@@ -106,12 +109,28 @@ type backend struct {
 
 func (s *store) backend() *backend {
 	b := &backend{Member: s.Member}
-	b.records = api.NewRecords(api.NewKV(b, b))
+	b.records = recordsServiceOf(b.newCore())
 	return b
 }
 
-func (*backend) Admit(_ admission.Class, _ string, r api.Applicant) { r.Begin() }
-func (*backend) Leave(admission.Class)                              {}
+// newCore returns a core that sees only the methods of request.Member. With the member's optional methods, such as
+// PutNewKeys, a restore would bypass b.Write.
+func (b *backend) newCore() *request.Core { return request.New(struct{ request.Member }{b}, b) }
+
+// registered is a grpc.ServiceRegistrar that keeps the services by their descriptors.
+type registered map[*grpc.ServiceDesc]any
+
+func (r registered) RegisterService(desc *grpc.ServiceDesc, service any) { r[desc] = service }
+
+// recordsServiceOf returns the gRPC service Records of core.
+func recordsServiceOf(core *request.Core) ringdv1.RecordsServer {
+	services := make(registered)
+	grpcfront.Register(services, core)
+	return services[&ringdv1.Records_ServiceDesc].(ringdv1.RecordsServer)
+}
+
+func (*backend) Admit(_ admission.Ticket, r request.Applicant) { r.Begin() }
+func (*backend) Leave(admission.Class, admission.Tenant)       {}
 
 func (b *backend) TimeOfDay() clock.Span {
 	if b.now != "" {

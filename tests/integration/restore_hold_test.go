@@ -10,15 +10,15 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/guard"
 	"github.com/ringd/ringd/internal/access/password"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/replica"
 )
 
-// holds implements api.RestoreRules, for which the value "timed" has timers.
+// holds implements records.RestoreRules, for which the value "timed" has timers.
 type holds struct {
 	calls   []string
 	failure error
@@ -34,20 +34,20 @@ func (h *holds) Hold(_ context.Context, user, bucketType string, buckets []strin
 }
 
 // asAdmin returns an Enforcer whose calls all come from the first administrator.
-func asAdmin() api.Enforcer {
+func asAdmin() grpcfront.Enforcer {
 	accounts := account.First("$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aCTXsiwdIbNPXSV1wKMDBw")
 	g := &guard.Guard{Accounts: func() (account.Set, error) { return *accounts, nil }, Passwords: password.NewChecker()}
 	credentials := guard.Credentials{
 		Address: netip.MustParseAddrPort("127.0.0.1:1"), TLS: true,
 		Authorization: "Basic " + base64.StdEncoding.EncodeToString([]byte("admin:first secret")),
 	}
-	return api.Enforcer{Caller: func(context.Context) *guard.Caller { return g.Caller(credentials) }}
+	return grpcfront.Enforcer{Caller: func(context.Context) *guard.Caller { return g.Caller(credentials) }}
 }
 
 func (s *store) testHolds(t *testing.T) {
 	b := &backend{Member: s.Member}
-	rules, records, enforcer := new(holds), api.NewRecords(api.NewKV(b, b)), asAdmin()
-	records.Obey(rules)
+	rules, enforcer := new(holds), asAdmin()
+	records := recordsServiceOf(b.newCore().WithRestoreRules(rules))
 	restore := func(bucketType, value string) (outcome string) {
 		r := &ringdv1.RestoreRequest{BucketType: bucketType, Bucket: []byte("held")}
 		if value != "" {

@@ -183,7 +183,7 @@ func TestNamesAreDistinct(t *testing.T) {
 func TestPartsReportOnlyEvents(t *testing.T) {
 	isLogger := regexp.MustCompile(`^[lL]og(ger)?$`)
 	for _, dir := range []string{
-		"api", "cluster", "storage/pebblestore", "internal/access/audit", "internal/access/certs", "internal/member", "internal/monitor", "internal/peer",
+		"internal/admin", "internal/front/grpc", "cluster", "storage/pebblestore", "internal/access/audit", "internal/access/certs", "internal/member", "internal/monitor", "internal/peer",
 		"internal/access/tlsport", "internal/member/coordinator", "internal/member/data", "internal/member/maintenance", "internal/member/ports",
 	} {
 		files, _ := filepath.Glob(filepath.Join("../../..", dir, "*.go"))

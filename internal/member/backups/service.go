@@ -10,13 +10,13 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/backup/vault"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/bulk/extsort"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -133,7 +133,7 @@ func (s *Service) AskForBackup(
 	ctx context.Context, r *ringdv1.AskForBackupRequest,
 ) (*ringdv1.AskForBackupResponse, error) {
 	if err := s.config.Serves(); err != nil {
-		return nil, api.StatusOf(err)
+		return nil, grpcfront.StatusOf(err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, changeWithin)
 	defer cancel()
@@ -148,7 +148,7 @@ func (s *Service) AskForBackup(
 		return state.Command{AskBackup: &ask}, clusterState.CheckOwners()
 	})
 	if err != nil {
-		return nil, api.StatusOf(err)
+		return nil, grpcfront.StatusOf(err)
 	}
 	return out, nil
 }

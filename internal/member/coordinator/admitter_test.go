@@ -12,12 +12,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/clock"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/quorum"
@@ -27,7 +27,7 @@ import (
 
 // stuck is a member whose disk does not answer.
 type stuck struct {
-	api.Backend
+	request.Member
 	asked chan string   // the keys that were read
 	works chan struct{} // closed: it answers again
 }
@@ -36,6 +36,8 @@ func (*stuck) State() *state.State {
 	t := replica.NewBucketType(replica.DefaultBucketType, 3)
 	return &state.State{Settings: state.DefaultSettings(), Ring: new(ring.Ring), BucketTypes: map[string]replica.BucketType{t.Name: t}}
 }
+
+func (*stuck) TimeOfDay() clock.Span { return clock.Exactly(clock.Now()) }
 
 func (s *stuck) Get(_ context.Context, g replica.Get) (quorum.Result, error) {
 	s.asked <- g.Key.Key
@@ -92,14 +94,17 @@ func refused(t *testing.T, s *stream) int {
 	return n
 }
 
-// forKV makes an admitter an api.Admission.
-type forKV struct{ *Admitter }
+// registered is a grpc.ServiceRegistrar that keeps the services by their descriptors.
+type registered map[*grpc.ServiceDesc]any
 
-func (a forKV) Admit(c admission.Class, bucketType string, r api.Applicant) {
-	a.Admitter.Admit(admission.Ticket{Class: c, BucketType: bucketType}, r)
+func (r registered) RegisterService(desc *grpc.ServiceDesc, service any) { r[desc] = service }
+
+// kvServiceOf returns the gRPC service KV of core.
+func kvServiceOf(core *request.Core) ringdv1.KVServer {
+	services := make(registered)
+	grpcfront.Register(services, core)
+	return services[&ringdv1.KV_ServiceDesc].(ringdv1.KVServer)
 }
-
-func (a forKV) Leave(c admission.Class) { a.Admitter.Leave(c, 0) }
 
 // TestRefusedCostsNothing: refused requests and waiting requests reach no vnode, however long the running ones are stuck.
 func TestRefusedCostsNothing(t *testing.T) {
@@ -113,7 +118,7 @@ func TestRefusedCostsNothing(t *testing.T) {
 		m := &stuck{asked: make(chan string, 1000), works: make(chan struct{})}
 		s := &stream{ctx: ctx, requests: make(chan *ringdv1.PipelineRequests), answers: make(chan *ringdv1.PipelineResponse, 1000)}
 		ended := make(chan error)
-		go func() { ended <- api.NewKV(m, forKV{d}).Pipeline(s) }()
+		go func() { ended <- kvServiceOf(request.New(m, d)).Pipeline(s) }()
 
 		s.requests <- gets(100)
 		if n := refused(t, s); n != 95 || len(m.asked) != 2 {

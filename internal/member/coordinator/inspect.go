@@ -6,18 +6,18 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/replica"
 )
 
 // Inspect reads a key from each owner, without merging the answers.
-func (c *Coordinator) Inspect(ctx context.Context, k replica.Key) ([]api.Copy, error) {
+func (c *Coordinator) Inspect(ctx context.Context, k replica.Key) ([]admin.Copy, error) {
 	v, err := c.view(ctx, k, replica.Options{})
 	if err != nil {
 		return nil, err
 	}
-	copies := make([]api.Copy, len(v.Owners))
+	copies := make([]admin.Copy, len(v.Owners))
 	var asked sync.WaitGroup
 	for i, o := range v.Owners {
 		copies[i].Owner = o.ID

@@ -7,11 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/schedule"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/tracing"
+	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -102,7 +102,7 @@ func (c *Coordinator) launchWith(
 
 // beginTimeline returns a new trace timeline for the request w, or nil if the tracer does not need one.
 func (c *Coordinator) beginTimeline(began time.Time, w *waiter, p ring.PartitionID) *tracing.Timeline {
-	arrival := api.ArrivalOf(w.ctx)
+	arrival := request.ArrivalOf(w.ctx)
 	return c.tracer.Begin(began, tracing.Request{
 		Op: w.kind.String(), Key: w.key, Partition: p, Arrived: arrival.Time, Traceparent: arrival.Traceparent,
 	})

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/txn/hold"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -44,7 +44,7 @@ func (s *Service) WatchTransactions(
 ) (*ringdv1.WatchTransactionsResponse, error) {
 	out, err := s.watch(ctx, r)
 	if err != nil {
-		return nil, api.StatusOf(err)
+		return nil, grpcfront.StatusOf(err)
 	}
 	return out, nil
 }

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
@@ -186,10 +186,10 @@ func (d *diskMonitor) setFailed(p ring.PartitionID, hasFailed bool) {
 }
 
 // state returns the current state of the disk.
-func (d *diskMonitor) state() api.Disk {
+func (d *diskMonitor) state() admin.Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return api.Disk{
+	return admin.Disk{
 		FreeBytes:    d.mu.free,
 		ReserveBytes: d.mu.reserve,
 		Full:         d.mu.level != vnode.RoomEnough,

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -29,7 +29,7 @@ const (
 
 // inScope returns the partitions that a request covers. It returns an error if the request names a
 // partition or a bucket type that does not exist.
-func inScope(clusterState *state.State, what api.RepairScope) ([]ring.PartitionID, error) {
+func inScope(clusterState *state.State, what admin.RepairScope) ([]ring.PartitionID, error) {
 	if what.BucketType != "" {
 		if _, ok := clusterState.BucketType(what.BucketType); !ok {
 			return nil, replica.NoBucketType(what.BucketType)
@@ -57,7 +57,7 @@ func allPartitions(clusterState *state.State) []ring.PartitionID {
 }
 
 // Repair compares this member's partitions with the other members that hold them, and repairs the differences.
-func (mr *Runner) Repair(ctx context.Context, what api.RepairScope, report func(api.RepairProgress)) error {
+func (mr *Runner) Repair(ctx context.Context, what admin.RepairScope, report func(admin.RepairProgress)) error {
 	clusterState := mr.node.State()
 	partitions, err := inScope(clusterState, what)
 	if err != nil {
@@ -74,7 +74,7 @@ func (mr *Runner) Repair(ctx context.Context, what api.RepairScope, report func(
 		}
 	}
 	var mu sync.Mutex
-	progress := api.RepairProgress{SessionsTotal: len(pairs)}
+	progress := admin.RepairProgress{SessionsTotal: len(pairs)}
 	report(progress)
 	forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, pairs, func(pair handoff.Pair) {
 		c := mr.compareWithRetries(ctx, pair, what.BucketType)
@@ -128,7 +128,9 @@ func cancellationError(ctx context.Context) error {
 
 // Verify compares the replicas of each key, and changes nothing. If the parameter list is true, the
 // reports name the keys that differ.
-func (mr *Runner) Verify(ctx context.Context, what api.RepairScope, list bool, report func(api.VerifyProgress)) error {
+func (mr *Runner) Verify(
+	ctx context.Context, what admin.RepairScope, list bool, report func(admin.VerifyProgress),
+) error {
 	clusterState := mr.node.State()
 	partitions, err := inScope(clusterState, what)
 	if err != nil {
@@ -140,7 +142,7 @@ func (mr *Runner) Verify(ctx context.Context, what api.RepairScope, list bool, r
 		most = differencesMax
 	}
 	var mu sync.Mutex
-	progress := api.VerifyProgress{PartitionsTotal: len(partitions)}
+	progress := admin.VerifyProgress{PartitionsTotal: len(partitions)}
 	forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) {
 		var copies []ring.MemberID
 		if everywhere {
@@ -173,12 +175,12 @@ func (mr *Runner) Verify(ctx context.Context, what api.RepairScope, list bool, r
 	return cancellationError(ctx)
 }
 
-func differences(p ring.PartitionID, found []handoff.Difference) []api.Difference {
-	var out []api.Difference
+func differences(p ring.PartitionID, found []handoff.Difference) []admin.Difference {
+	var out []admin.Difference
 	for _, d := range found {
-		difference := api.Difference{Key: d.Key, Partition: p}
+		difference := admin.Difference{Key: d.Key, Partition: p}
 		for _, c := range d.Copies {
-			difference.Copies = append(difference.Copies, api.DifferenceCopy{
+			difference.Copies = append(difference.Copies, admin.DifferenceCopy{
 				Owner:   c.Owner,
 				Corrupt: c.Bad,
 				Object:  c.Object,
@@ -191,9 +193,9 @@ func differences(p ring.PartitionID, found []handoff.Difference) []api.Differenc
 
 // CheckTrees checks the Merkle trees of this member's vnode of p against its records. If p is nil,
 // it checks all vnodes.
-func (mr *Runner) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(api.TreeProgress)) error {
+func (mr *Runner) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(admin.TreeProgress)) error {
 	clusterState := mr.node.State()
-	partitions, err := inScope(clusterState, api.RepairScope{Partition: p})
+	partitions, err := inScope(clusterState, admin.RepairScope{Partition: p})
 	if err != nil {
 		return err
 	}
@@ -204,7 +206,7 @@ func (mr *Runner) CheckTrees(ctx context.Context, p *ring.PartitionID, report fu
 		}
 	}
 	var mu sync.Mutex
-	progress := api.TreeProgress{PartitionsTotal: len(own)}
+	progress := admin.TreeProgress{PartitionsTotal: len(own)}
 	report(progress)
 	forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, own, func(p ring.PartitionID) {
 		check, err := mr.checkTree(ctx, p)

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
@@ -17,6 +16,7 @@ import (
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/redis/store"
+	"github.com/ringd/ringd/internal/request/records"
 	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -43,7 +43,7 @@ type Config struct {
 	// Redis resolves the unfinished transactions on Redis keys, and salvages such keys.
 	Redis *store.Store
 	// Entities has the rules for bringing back the entities of services.
-	Entities api.RestoreRules
+	Entities records.RestoreRules
 	Metrics  *metrics.Set
 	Logger   *slog.Logger
 }
@@ -64,7 +64,7 @@ type Runner struct {
 	log       *slog.Logger
 	running   sync.WaitGroup
 	redis     *store.Store
-	entities  api.RestoreRules
+	entities  records.RestoreRules
 	waiter    txn.Waiter // for resolving unfinished transactions; never used concurrently
 	// wake wakes the goroutine of Run when there are new events, or a new cluster state.
 	wake chan struct{} // buffered, with capacity 1

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/datadir"
@@ -40,14 +40,14 @@ type salvageJob struct {
 	runner *Runner
 	old    *cluster.SalvageDir
 	store  storage.Reader
-	report func(api.SalvageProgress)
+	report func(admin.SalvageProgress)
 	// writesStrictKeys says to restore strict (linearizable) keys that the cluster lacks. If false,
 	// they are only counted.
 	writesStrictKeys bool
 
 	mu struct {
 		sync.Mutex
-		progress api.SalvageProgress
+		progress admin.SalvageProgress
 	}
 }
 
@@ -55,10 +55,10 @@ type salvageJob struct {
 // counts the strict (linearizable) keys that have no value in the cluster, and restores them only
 // if writesStrictKeys is set.
 func (mr *Runner) Salvage(
-	ctx context.Context, directory string, writesStrictKeys bool, report func(api.SalvageProgress),
+	ctx context.Context, directory string, writesStrictKeys bool, report func(admin.SalvageProgress),
 ) error {
 	clusterState := mr.node.State()
-	partitions, err := inScope(clusterState, api.RepairScope{})
+	partitions, err := inScope(clusterState, admin.RepairScope{})
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (mr *Runner) Salvage(
 	defer store.Close()
 	event.SalvageBegun.Report(mr.log, "directory", directory, "member", old.Name(), "id", old.ID())
 	s := &salvageJob{runner: mr, old: old, store: store, report: report, writesStrictKeys: writesStrictKeys}
-	s.count(func(p *api.SalvageProgress) {
+	s.count(func(p *admin.SalvageProgress) {
 		p.Member = old.ID()
 		p.Name = old.Name()
 		p.PartitionsTotal = len(partitions)
@@ -99,7 +99,7 @@ func (mr *Runner) Salvage(
 	return cancellationError(ctx)
 }
 
-func (s *salvageJob) count(f func(*api.SalvageProgress)) {
+func (s *salvageJob) count(f func(*admin.SalvageProgress)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f(&s.mu.progress)
@@ -108,7 +108,7 @@ func (s *salvageJob) count(f func(*api.SalvageProgress)) {
 
 // reportLeft reports that objects of p could not be salvaged, and why.
 func (s *salvageJob) reportLeft(p ring.PartitionID, objects int, err error) {
-	s.count(func(sum *api.SalvageProgress) {
+	s.count(func(sum *admin.SalvageProgress) {
 		sum.ObjectsLeft += objects
 		sum.LastError = err
 		if !slices.Contains(sum.PartitionsLeft, p) {
@@ -139,7 +139,7 @@ func (s *salvageJob) partition(ctx context.Context, p ring.PartitionID) {
 			f.Err = errors.New("the key belongs to another partition")
 		}
 		if f.Err != nil {
-			s.count(func(sum *api.SalvageProgress) {
+			s.count(func(sum *admin.SalvageProgress) {
 				sum.RecordsDamaged++
 				sum.LastError = fmt.Errorf("partition %d: the record of %q in bucket %q is damaged: %w",
 					p, k.Key, k.Bucket, f.Err)
@@ -153,7 +153,7 @@ func (s *salvageJob) partition(ctx context.Context, p ring.PartitionID) {
 	}); err != nil {
 		s.reportLeft(p, 0, fmt.Errorf("partition %d: the remaining records can't be read: %w", p, err))
 	}
-	s.count(func(sum *api.SalvageProgress) { sum.PartitionsDone++ })
+	s.count(func(sum *admin.SalvageProgress) { sum.PartitionsDone++ })
 }
 
 // page sends each of the items to its owners, whose number depends on the item's bucket type.
@@ -214,10 +214,10 @@ func (s *salvageJob) page(ctx context.Context, p ring.PartitionID, items []repli
 		}
 		owners.Wait()
 		if len(left) > 0 {
-			s.count(func(sum *api.SalvageProgress) { sum.ObjectsLeft += len(left) })
+			s.count(func(sum *admin.SalvageProgress) { sum.ObjectsLeft += len(left) })
 		}
 	}
-	s.count(func(sum *api.SalvageProgress) {
+	s.count(func(sum *admin.SalvageProgress) {
 		sum.ObjectsRead += len(items)
 		sum.BytesRead += int64(bytes)
 	})
@@ -236,7 +236,7 @@ func (s *salvageJob) give(ctx context.Context, p ring.PartitionID, slot int, ite
 		op := handoff.NewSalvage(p, slot, s.old.ID(), owner, items, handoff.Sending{Throttle: s.runner.throttle})
 		last = s.runner.transfers.run(ctx, p, op)
 		if n := op.Changed(); n > 0 {
-			s.count(func(sum *api.SalvageProgress) { sum.CopiesChanged += n })
+			s.count(func(sum *admin.SalvageProgress) { sum.CopiesChanged += n })
 		}
 		if last == nil {
 			return nil
@@ -271,7 +271,7 @@ func (s *salvageJob) give(ctx context.Context, p ring.PartitionID, slot int, ite
 		return indexes
 	}
 	if hinted > 0 {
-		s.count(func(sum *api.SalvageProgress) { sum.ObjectsHinted += hinted })
+		s.count(func(sum *admin.SalvageProgress) { sum.ObjectsHinted += hinted })
 	}
 	if len(left) > 0 {
 		s.reportLeft(p, 0, last)

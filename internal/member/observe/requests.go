@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/access/admission"
@@ -115,7 +114,7 @@ func (ob *Observer) sample(ctx context.Context, k replica.Key, bytes, siblings i
 		object := t.Object(k)
 		ob.hot.Add(clock.Now(), hot.Request{
 			Type: k.Type, Bucket: k.Bucket, Key: object, PrefixBytes: len(data.CollectionPrefix(object, t.Separator)),
-			Partition: clusterState.Partition(k), Client: api.ClientOf(ctx), Bytes: bytes, Siblings: siblings,
+			Partition: clusterState.Partition(k), Client: request.ClientOf(ctx), Bytes: bytes, Siblings: siblings,
 			User: request.CallerOf(ctx).User(), Work: admission.Work(0, bytes),
 		}, weight)
 	}
@@ -133,7 +132,7 @@ func (ob *Observer) RecordWork(ctx context.Context, t admission.Ticket, work, by
 	weight := ob.hot.SampleAs(float64(work))
 	if weight > 0 && !isInternal(t.BucketType) {
 		ob.hot.Add(clock.Now(), hot.Request{
-			Type: t.BucketType, Bucket: t.Bucket, Client: api.ClientOf(ctx), User: t.User, Work: work, Bytes: bytes,
+			Type: t.BucketType, Bucket: t.Bucket, Client: request.ClientOf(ctx), User: t.User, Work: work, Bytes: bytes,
 		}, weight)
 	}
 }
@@ -161,7 +160,7 @@ func (ob *Observer) recordSiblings(o Request, n int) int {
 	ob.config.Metrics.ObserveSiblings(n)
 	if ob.config.Crowded.IsCrowded(n) {
 		ob.config.Crowded.Set(o.Key, n)
-		ob.config.Crowded.Report(o.Key, n, "client", api.ClientOf(o.Context))
+		ob.config.Crowded.Report(o.Key, n, "client", request.ClientOf(o.Context))
 	}
 	return n
 }

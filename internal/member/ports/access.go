@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"sync"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/audit"
@@ -18,6 +17,7 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -99,7 +99,7 @@ func (a *AccessControl) enforcedAccounts() (account.Set, error) {
 	case a.requiresTLS():
 		if waiting := a.config.Waiting(); waiting != "" {
 			// Safe to reveal without a login, because /readyz shows it to anybody.
-			return account.Set{}, api.WaitingError(waiting)
+			return account.Set{}, checks.WaitingError(waiting)
 		}
 		return account.Set{}, errAccountsUnknown
 	}

@@ -10,17 +10,17 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/access/guard"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/replica"
 )
 
 // enforcer returns the checker of logins and grants for gRPC calls. Two services are exempt: health
 // checks, which are open to all, and the member-to-member service, which checkTLS guards.
-func (s *Servers) enforcer() api.Enforcer {
-	return api.Enforcer{
+func (s *Servers) enforcer() grpcfront.Enforcer {
+	return grpcfront.Enforcer{
 		Caller: s.access.grpcCaller,
 		Admit:  s.admitClient,
 		Exempt: []string{healthMethods, peerMethods},

@@ -15,10 +15,10 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/tap"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/base/event"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/request"
@@ -167,7 +167,7 @@ func (c ConnLimiters) admitClient(ctx context.Context) error {
 	caller := request.CallerOf(ctx)
 	isAdministrator := func() bool { return caller.May(account.Need{Action: account.Administer}) }
 	if !c.grpc.UseAs(addressOfCaller(ctx), connlimit.Client, caller.User(), isAdministrator) {
-		return api.StatusOf(tooManyConnections(connlimit.Client))
+		return grpcfront.StatusOf(tooManyConnections(connlimit.Client))
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (c ConnLimiters) admitClient(ctx context.Context) error {
 // admitMember applies the limit of connections from other members.
 func (c ConnLimiters) admitMember(ctx context.Context) error {
 	if !c.grpc.Use(addressOfCaller(ctx), connlimit.Member) {
-		return api.StatusOf(tooManyConnections(connlimit.Member))
+		return grpcfront.StatusOf(tooManyConnections(connlimit.Member))
 	}
 	return nil
 }

@@ -23,10 +23,10 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/access/guard"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 )
@@ -72,7 +72,7 @@ func (c ConnLimiters) server() *grpc.Server {
 	s := grpc.NewServer(append(config.ServerOptions(), c.serverOptions()...)...)
 	healthpb.RegisterHealthServer(s, health.NewServer())
 	anybody := func(context.Context) *guard.Caller { return accountsOff.Caller(guard.Credentials{}) }
-	services := api.Enforcer{Caller: anybody, Admit: c.admitClient}.LoginFirst(s)
+	services := grpcfront.Enforcer{Caller: anybody, Admit: c.admitClient}.LoginFirst(s)
 	ringdv1.RegisterAdminServer(services, ringdv1.UnimplementedAdminServer{})
 	peerpb.RegisterPeerServer(s, peerpb.UnimplementedPeerServer{})
 	return s

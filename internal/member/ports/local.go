@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/request"
 )
 
@@ -38,7 +38,7 @@ const localBufferBytes = 256 << 10
 func newInProcessServer() *inProcessServer {
 	return &inProcessServer{
 		methods:  make(map[string]localMethod),
-		server:   grpc.NewServer(api.ServerOptions()...),
+		server:   grpc.NewServer(grpcfront.ServerOptions()...),
 		listener: bufconn.Listen(localBufferBytes),
 	}
 }
@@ -71,7 +71,8 @@ func (l *inProcessServer) Invoke(ctx context.Context, method string, asked, resp
 	// of its own gRPC handlers, and this request must not inherit them from that call.
 	sent, _ := metadata.FromOutgoingContext(ctx)
 	ctx = metadata.NewIncomingContext(ctx, sent)
-	ctx = api.WithArrival(request.WithCaller(ctx, request.Program), api.Arrival{Traceparent: api.TraceparentOf(ctx)})
+	ctx = request.WithCaller(ctx, request.Program)
+	ctx = request.WithArrival(ctx, request.Arrival{Traceparent: grpcfront.TraceparentOf(ctx)})
 	out, err := m.call(ctx, asked)
 	if err == nil {
 		proto.Merge(response.(proto.Message), out.(proto.Message))

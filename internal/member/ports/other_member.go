@@ -5,8 +5,8 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/format/memberheader"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -15,7 +15,7 @@ import (
 func (s *Servers) admitClient(ctx context.Context) error {
 	for _, id := range metadata.ValueFromIncomingContext(ctx, memberheader.Key) {
 		if id != memberheader.Any && id != s.config.ID.String() {
-			return api.StatusOf(replica.ReasonOtherMember.Errorf(
+			return grpcfront.StatusOf(replica.ReasonOtherMember.Errorf(
 				"the call is for another member (%.40q), and has reached %s: use the member's own address", id, s.config.Name))
 		}
 	}

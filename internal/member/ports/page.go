@@ -7,9 +7,9 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/access/guard"
 	"github.com/ringd/ringd/internal/access/origin"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/monitor/web"
 )
 
@@ -17,7 +17,7 @@ type httpCallerKey struct{}
 
 // newPage returns the member's web page, and the registrar for the services that the page calls.
 func (s *Servers) newPage() (http.Handler, grpc.ServiceRegistrar) {
-	enforcer := api.Enforcer{
+	enforcer := grpcfront.Enforcer{
 		Caller: func(ctx context.Context) *guard.Caller { return ctx.Value(httpCallerKey{}).(*guard.Caller) },
 		// ConnLimiters.admitHTTP has already applied the connection limit.
 		Admit: func(context.Context) error { return nil },
@@ -28,7 +28,7 @@ func (s *Servers) newPage() (http.Handler, grpc.ServiceRegistrar) {
 		},
 		Intercept: enforcer.Unary,
 		CheckOrigin: func(r *http.Request) error {
-			return api.StatusOf(cmp.Or(origin.CheckPage(r), s.access.checkOrigin(r)))
+			return grpcfront.StatusOf(cmp.Or(origin.CheckPage(r), s.access.checkOrigin(r)))
 		},
 	})
 	return page, enforcer.LoginFirst(page)

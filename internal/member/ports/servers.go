@@ -16,7 +16,6 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/reflection"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster"
@@ -24,6 +23,7 @@ import (
 	"github.com/ringd/ringd/internal/access/tlsport"
 	"github.com/ringd/ringd/internal/base/gate"
 	"github.com/ringd/ringd/internal/base/memory"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	httpfront "github.com/ringd/ringd/internal/front/http"
 	redisfront "github.com/ringd/ringd/internal/front/redis"
 	"github.com/ringd/ringd/internal/peer"
@@ -129,7 +129,7 @@ func (s *Servers) makeGRPC(ctx context.Context) {
 		grpc.Creds(s.access.acceptor.Credentials(direct)), grpc.NumStreamWorkers(grpcWorkers),
 		grpc.StaticConnWindowSize(connWindowBytes), // replaces that of PeerOptions
 	}
-	s.grpc = grpc.NewServer(slices.Concat(s.config.PeerOptions, api.ServerOptions(),
+	s.grpc = grpc.NewServer(slices.Concat(s.config.PeerOptions, grpcfront.ServerOptions(),
 		s.enforcer().ServerOptions(), s.conns.serverOptions(s.checkTLS), own)...)
 	s.config.Peers.Register(s.grpc)
 	s.config.Peers.RegisterTopics(s.grpc,

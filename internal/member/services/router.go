@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
@@ -19,6 +18,7 @@ import (
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -259,7 +259,7 @@ func (r *Router) Call(ctx context.Context, call replica.Call) (none replica.Call
 		return none, err
 	}
 	call.Nested = entity.IsInHandler(ctx)
-	traceparent := api.ArrivalOf(ctx).Traceparent
+	traceparent := request.ArrivalOf(ctx).Traceparent
 	return r.placement().Try(members, func(id ring.MemberID) (replica.CallAnswer, error) {
 		switch {
 		case id == r.config.Self:

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/member/stoppolicy"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -51,7 +51,7 @@ func (c *Checker) Collect(ctx context.Context, f *stoppolicy.DecisionInput) {
 // CheckStop implements ringdv1.StopsServer.
 func (c *Checker) CheckStop(ctx context.Context, r *ringdv1.CheckStopRequest) (*ringdv1.CheckStopResponse, error) {
 	out, err := c.Check(ctx, r.Member)
-	return out, api.StatusOf(err)
+	return out, grpcfront.StatusOf(err)
 }
 
 // Check says whether the member with the given name may stop. An empty name means this member.

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
@@ -15,6 +14,7 @@ import (
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/access/certs"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/base/memory"
@@ -22,6 +22,7 @@ import (
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/internal/monitor/hot"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage/pebblestore"
@@ -39,7 +40,7 @@ type Reading struct {
 
 	Requests    Requests
 	Admission   Admission
-	Limits      api.Load
+	Limits      request.Load
 	Connections []Connections
 	Hot         hot.Spot
 	Work        hot.Work
@@ -242,7 +243,7 @@ type Transfers struct {
 
 // Storage describes the disk, the store and the vnodes.
 type Storage struct {
-	Disk      api.Disk
+	Disk      admin.Disk
 	Store     pebblestore.Metrics
 	Executors executor.Usage
 	// Commits is a histogram of how long write batches have waited for the disk.

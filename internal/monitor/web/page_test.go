@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/origin"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/monitor/web"
 )
 
@@ -61,7 +61,7 @@ func TestWhatThePageMayCall(t *testing.T) {
 			if c.accounts {
 				return nil
 			}
-			return api.StatusOf(origin.Policy{}.Check(r))
+			return grpcfront.StatusOf(origin.Policy{}.Check(r))
 		}})
 		ringdv1.RegisterKVServer(page, services{})
 		ringdv1.RegisterMonitorServer(page, services{})

@@ -10,11 +10,13 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// Member is what a Checker needs of the member that it runs in. The methods are described at
-// api.Backend.
+// Member is what a Checker needs of the member that it runs in.
 type Member interface {
 	StateSource
+	// ContextKey returns the cryptographic key that seals the causal contexts given to clients.
 	ContextKey() causal.ContextKey
+	// BucketType returns the bucket type with the given name. If this member does not know it, it
+	// asks the other members.
 	BucketType(ctx context.Context, name string) (replica.BucketType, error)
 	// TimeOfDay returns lower and upper bounds on the current time.
 	TimeOfDay() clock.Span

@@ -23,8 +23,7 @@ var (
 	errFeedsStopping = replica.Errorf(replica.KindUnavailable, "the member is stopping")
 )
 
-// Member is what a Service needs of the member that it runs in. The methods are described at
-// api.Backend.
+// Member is what a Service needs of the member that it runs in.
 type Member interface {
 	checks.Member
 	feed.Cluster

@@ -16,8 +16,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// Member is what a Service needs of the member that it runs in. The methods are described at
-// api.Backend.
+// Member is what a Service needs of the member that it runs in.
 type Member interface {
 	keyio.Member
 	keyio.StateChanger

@@ -7,7 +7,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// StateChanger is a member that can change the cluster state: see api.Backend.
+// StateChanger is a member that can change the cluster state: see admin.Backend.
 type StateChanger interface {
 	Change(ctx context.Context, change func(*state.State) (state.Command, error)) error
 }

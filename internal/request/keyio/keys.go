@@ -9,12 +9,14 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// Member is what this package needs of the member that it runs in. The methods are described at
-// api.Backend.
+// Member is what this package needs of the member that it runs in.
 type Member interface {
 	checks.Member
+	// Get reads a key.
 	Get(ctx context.Context, g replica.Get) (quorum.Result, error)
+	// Write carries out a write and waits for its outcome.
 	Write(ctx context.Context, w replica.Write) (quorum.Result, error)
+	// Parts reads one page of a CRDT's stored parts, such as the elements of a set.
 	Parts(ctx context.Context, ask replica.Parts, o replica.Options) (quorum.Parts, error)
 }
 

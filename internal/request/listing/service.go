@@ -12,11 +12,12 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Member is what a Service needs of the member that it runs in. The methods are described at
-// api.Backend.
+// Member is what a Service needs of the member that it runs in.
 type Member interface {
 	checks.Member
+	// Get reads a key.
 	Get(ctx context.Context, g replica.Get) (quorum.Result, error)
+	// List reads one page of the key or bucket names in partition p.
 	List(ctx context.Context, p ring.PartitionID, ask replica.List, o replica.Options) (quorum.List, error)
 }
 

@@ -14,12 +14,14 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Member is what a Service needs of the member that it runs in. The methods are described at
-// api.Backend.
+// Member is what a Service needs of the member that it runs in.
 type Member interface {
 	keyio.Member
+	// List reads one page of the key or bucket names in partition p.
 	List(ctx context.Context, p ring.PartitionID, ask replica.List, o replica.Options) (quorum.List, error)
+	// Scan reads a page of a bucket's objects in one partition. The field ask.Key.Key is empty.
 	Scan(ctx context.Context, p ring.PartitionID, ask replica.Parts, o replica.Options) (quorum.Parts, error)
+	// Alive returns the members that gossip reports as up, including this member.
 	Alive() map[ring.MemberID]bool
 }
 

@@ -36,7 +36,7 @@ var layers = []layer{
 	{"callers", []string{"client/...", "internal/load/...", "internal/bulk/...", "internal/backup/...", "cmd/ringctl/..."}, []string{"base", "values", "format", "internal/access/certs"}},
 	{"features", []string{"internal/ordered", "internal/readbatch", "internal/feed/...", "internal/topic", "internal/redis/...", "internal/txn/..."}, core},
 	{"request", []string{"internal/request/..."}, slices.Concat(core, []string{"features"})},
-	{"protocols", []string{"api/...", "internal/front/...", "internal/site/..."}, slices.Concat(core, []string{"features", "request"})},
+	{"protocols", []string{"internal/front/...", "internal/admin", "internal/site/..."}, slices.Concat(core, []string{"features", "request"})},
 	{"monitor", []string{"internal/monitor/..."}, serving},
 	{"entity", []string{"internal/entity"}, slices.Concat(serving, []string{"callers", "monitor"})},
 	{"kube", []string{"internal/kube"}, nil},

@@ -78,7 +78,7 @@ var servingRows = []row{
 		why:     "feed drives the requests of a reader, and knows neither gRPC nor the owners' logs",
 		within:  []string{"internal/feed/wake", "internal/ordered", "causal", "replica", "ring", "quorum", "cluster/state", "internal/base/clock", "internal/base/memory"},
 		outside: []string{xxhash, xsync},
-		tests:   []string{"client", "api", "api/ringd/v1", "internal/access/admission", grpc, protobuf},
+		tests:   []string{"client", "internal/front/grpc", "internal/request", "api/ringd/v1", "internal/access/admission", grpc, protobuf},
 	},
 	{
 		folder: "internal/feed/wake", pure: true, std: pureBans,
@@ -213,16 +213,26 @@ var servingRows = []row{
 		outside: []string{protobuf, xxhash},
 	},
 	{
-		folder: "api/...", clock: true,
-		why: "the services in api translate between the wire and the packages below, and nothing more",
+		folder: "internal/admin", clock: true,
+		why: "admin translates between the wire and the cluster state, and reaches the member only through its Backend",
 		within: []string{
-			"api/...", "ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage/...",
-			"vnode/...", "cluster/...", "quorum/...", "handoff/...", "internal/access/admission", "internal/format/counts", "internal/base/clock", "internal/base/memory", "internal/base/version",
-			"internal/access/audit", "internal/access/guard", "internal/access/password", "internal/base/bytesize", "internal/base/duration", "internal/feed", "internal/request",
-			"internal/format/memberheader", "internal/format/pipewire", "internal/request/checks",
+			"api/ringd/v1", "causal", "cluster", "cluster/account", "cluster/state", "crdt", "replica", "ring", "internal/access/password",
+			"internal/base/bytesize", "internal/base/clock", "internal/base/duration", "internal/base/version", "internal/format/counts",
+			"internal/front/grpc", "internal/request", "internal/request/checks",
 		},
 		outside: []string{grpc, protobuf},
-		tests:   []string{"client"},
+	},
+	{
+		folder: "internal/front/grpc", clock: true,
+		why: "the gRPC front end only translates: it has no way to the data but a session of request, and knows nothing of admin",
+		within: []string{
+			"api/ringd/v1", "replica", "internal/request", "internal/access/guard", "internal/base/clock", "internal/format/memberheader", "internal/format/pipewire",
+		},
+		outside: []string{grpc, protobuf},
+		tests: []string{
+			"causal", "cluster/account", "cluster/state", "crdt", "quorum", "ring",
+			"internal/access/admission", "internal/access/audit", "internal/access/password", "internal/base/memory",
+		},
 	},
 	{
 		folder: "internal/front/...", clock: true,
@@ -278,7 +288,7 @@ var servingRows = []row{
 		folder: "internal/monitor/...", clock: true,
 		why: "the monitor reads what the parts of a member tell about themselves, and none of them knows the monitor",
 		within: []string{
-			"internal/monitor/...", "api/...", "cluster", "cluster/account", "cluster/state", "internal/datadir", "handoff/...", "replica", "ring", "storage/pebblestore",
+			"internal/monitor/...", "api/ringd/v1", "internal/admin", "internal/front/grpc", "internal/request", "cluster", "cluster/account", "cluster/state", "internal/datadir", "handoff/...", "replica", "ring", "storage/pebblestore",
 			"vnode/executor", "internal/access/admission", "internal/access/certs", "internal/base/bytesize", "internal/base/clock", "internal/base/memory", "internal/base/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/format/linkstatus", "internal/topic", "internal/base/version",
 		},
 		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
@@ -307,13 +317,13 @@ var servingRows = []row{
 	{
 		folder: "internal/member/cuts", clock: true,
 		why:    "cuts asks the vnodes which keys transactions have used, and knows nothing about backups' formats",
-		within: []string{"cluster", "cluster/state", "replica", "ring", "api", "api/ringd/v1", "internal/base/clock", "internal/txn/hold"},
+		within: []string{"cluster", "cluster/state", "replica", "ring", "internal/front/grpc", "api/ringd/v1", "internal/base/clock", "internal/txn/hold"},
 	},
 	{
 		folder: "internal/member/backups", clock: true,
 		why: "backups decides when a member makes a backup, and reaches its own vnodes only through the keeper",
 		within: []string{
-			"internal/backup/...", "internal/bulk/...", "client", "cluster", "cluster/state", "replica", "ring", "api", "api/ringd/v1",
+			"internal/backup/...", "internal/bulk/...", "client", "cluster", "cluster/state", "replica", "ring", "internal/front/grpc", "api/ringd/v1",
 			"internal/base/clock", "internal/base/event", "internal/request", "internal/request/records", "internal/format/redisrecord",
 		},
 		outside: []string{protobuf},
@@ -322,13 +332,13 @@ var servingRows = []row{
 		folder: "internal/member/coordinator", clock: true, std: driverBans,
 		why: "the coordinator drives quorum, and reaches stored data only through messages to vnodes",
 		within: []string{
-			"internal/access/pacing", "quorum", "causal", "replica", "ring", "cluster", "cluster/state", "vnode", "vnode/executor", "api", "internal/request", "internal/ordered", "internal/peer", "internal/txn/...",
+			"internal/access/pacing", "quorum", "causal", "replica", "ring", "cluster", "cluster/state", "vnode", "vnode/executor", "internal/admin", "internal/request", "internal/ordered", "internal/peer", "internal/txn/...",
 			"internal/access/admission", "internal/base/clock", "internal/base/event", "internal/base/memory",
 			"internal/readbatch", "internal/liveness", "internal/base/schedule", "internal/base/waves",
 			"internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing",
 		},
 		outside: []string{xsync},
-		tests:   []string{"internal/testing/nodetest", "api/ringd/v1", "handoff/upkeep", "storage/pebblestore", grpc},
+		tests:   []string{"internal/testing/nodetest", "api/ringd/v1", "internal/front/grpc", "handoff/upkeep", "storage/pebblestore", grpc},
 	},
 	{
 		folder: "internal/member/data", clock: true,
@@ -336,7 +346,7 @@ var servingRows = []row{
 		within: []string{
 			"storage", "storage/pebblestore", "vnode", "vnode/batch", "vnode/executor", "handoff/upkeep", "cluster", "cluster/state", "internal/datadir", "crdt", "replica", "ring", "sortkey",
 			"internal/base/clock", "internal/base/event", "internal/base/memory", "internal/base/yield", "internal/monitor/metrics", "internal/monitor/reading",
-			"api", // only for the types of the status
+			"internal/admin", // only for the types of the status
 		},
 		tests: []string{"internal/testing/nodetest", pebble, goFuse},
 	},
@@ -347,8 +357,9 @@ var servingRows = []row{
 			"internal/member/coordinator", "handoff", "handoff/upkeep", "causal", "replica", "ring", "cluster", "cluster/state", "internal/datadir", "vnode", "storage",
 			"internal/base/clock", "internal/base/event", "internal/monitor/metrics", "internal/monitor/reading",
 			"internal/txn", "internal/txn/strict", "internal/redis/store", // only to settle transactions, and to salvage Redis' keys
-			"api",                 // only for the types of the reports, and the rules for entities
-			"storage/pebblestore", // only for scrubs, and for the store that is salvaged
+			"internal/admin",           // only for the types of the reports
+			"internal/request/records", // only for the rules for entities
+			"storage/pebblestore",      // only for scrubs, and for the store that is salvaged
 		},
 		outside: []string{xrate},
 		tests:   []string{"internal/testing/nodetest", "internal/member/data", "internal/base/memory"},
@@ -361,7 +372,7 @@ var servingRows = []row{
 	{
 		folder: "internal/member/stopcheck", clock: true,
 		why:    "stopcheck asks the members for the facts that stoppolicy needs, and never opens the store",
-		within: []string{"api", "api/ringd/v1", "cluster", "cluster/state", "internal/member/stoppolicy", "internal/monitor", "replica", "ring"},
+		within: []string{"internal/front/grpc", "api/ringd/v1", "cluster", "cluster/state", "internal/member/stoppolicy", "internal/monitor", "replica", "ring"},
 	},
 	{
 		folder: "internal/member/crowded", clock: true,
@@ -390,18 +401,18 @@ var servingRows = []row{
 	{
 		folder: "internal/member/observe", clock: true,
 		why:     "observe records finished requests, and makes none itself",
-		within:  []string{"internal/access/pacing", "internal/access/admission", "api", "cluster/state", "crdt", "internal/base/clock", "internal/base/event", "internal/member/coordinator", "internal/member/crowded", "internal/member/data", "internal/monitor", "internal/monitor/hot", "internal/monitor/metrics", "internal/monitor/reading", "internal/request", "internal/txn/strict", "quorum", "replica", "ring"},
+		within:  []string{"internal/access/pacing", "internal/access/admission", "cluster/state", "crdt", "internal/base/clock", "internal/base/event", "internal/member/coordinator", "internal/member/crowded", "internal/member/data", "internal/monitor", "internal/monitor/hot", "internal/monitor/metrics", "internal/monitor/reading", "internal/request", "internal/txn/strict", "quorum", "replica", "ring"},
 		outside: []string{prometheus},
 	},
 	{
 		folder: "internal/member/pods", clock: true,
 		why:    "pods makes a member follow its StatefulSet, and never opens the store",
-		within: []string{"api", "cluster", "cluster/state", "internal/base/clock", "internal/base/event", "internal/datadir", "internal/kube", "internal/member/elastic", "internal/member/stopcheck", "internal/member/stoppolicy", "internal/monitor/reading", "ring"},
+		within: []string{"internal/admin", "cluster", "cluster/state", "internal/base/clock", "internal/base/event", "internal/datadir", "internal/kube", "internal/member/elastic", "internal/member/stopcheck", "internal/member/stoppolicy", "internal/monitor/reading", "ring"},
 	},
 	{
 		folder: "internal/member/services", clock: true,
 		why:    "services routes calls to members, and leaves their execution to entity",
-		within: []string{"api", "client", "cluster", "cluster/state", "internal/base/clock", "internal/entity", "internal/member/coordinator", "internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing", "internal/peer", "replica", "ring"},
+		within: []string{"internal/request", "client", "cluster", "cluster/state", "internal/base/clock", "internal/entity", "internal/member/coordinator", "internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing", "internal/peer", "replica", "ring"},
 	},
 	{
 		folder: "internal/member/topics", clock: true,
@@ -412,7 +423,7 @@ var servingRows = []row{
 		folder: "internal/member/ports", clock: true,
 		why: "ports passes its callers to a session or to the transport, and can't reach stored data in any other way",
 		within: []string{
-			"api", "api/ringd/v1", "internal/request", "internal/front/http", "internal/front/redis", "internal/monitor/reading", "internal/monitor/web",
+			"api/ringd/v1", "internal/request", "internal/request/checks", "internal/front/grpc", "internal/front/http", "internal/front/redis", "internal/monitor/reading", "internal/monitor/web",
 			"internal/peer", "internal/peer/peerpb", "internal/topic", "cluster", "cluster/account", "cluster/state", "replica", "ring",
 			"internal/access/audit", "internal/access/certs", "internal/access/connlimit", "internal/access/guard", "internal/access/origin",
 			"internal/access/password", "internal/access/tlsport", "internal/format/memberheader",

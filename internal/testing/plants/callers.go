@@ -64,11 +64,11 @@ var callers = []Plant{
 		Name:    "done-write-reported-as-refused",
 		Mistake: "if too many answers wait for a slow client, the answer to a write that was carried out is replaced by a refusal as well",
 		Edits: []Edit{{
-			File: "api/pipelined_request.go",
+			File: "internal/front/grpc/pipelined_request.go",
 			Old:  "o.IsRead && waiting > waitingBytesMax",
 			New:  "waiting > waitingBytesMax",
 		}},
-		Tested: &Tested{Package: "./api", Test: "TestDoneWritesAreNotRefused"},
+		Tested: &Tested{Package: "./internal/front/grpc", Test: "TestDoneWritesAreNotRefused"},
 	},
 	{
 		Name:    "entries-page-skips-rest-of-leaf",
@@ -205,7 +205,7 @@ var callers = []Plant{
 			Old:  "\tif c.reserved > 0 {",
 			New:  "\tif c.reserved > 0 && c.hasPermit {",
 		}},
-		Tested: &Tested{Package: "./api", Test: "TestEveryRequestIsAdmitted"},
+		Tested: &Tested{Package: "./internal/front/grpc", Test: "TestEveryRequestIsAdmitted"},
 	},
 	{
 		Name:    "start-after-recovery-refused",

@@ -14,7 +14,7 @@ var dataTypes = []Plant{
 			Old:  "\t\"github.com/ringd/ringd/crdt\"\n",
 			New:  "\t\"github.com/ringd/ringd/crdt\"\n\t\"github.com/ringd/ringd/internal/base/clock\"\n",
 		}},
-		Tested: &Tested{Package: "./api", Test: "TestWritesOfChanges"},
+		Tested: &Tested{Package: "./internal/front/grpc", Test: "TestWritesOfChanges"},
 	},
 	{
 		Name:    "increments-beside-each-other-are-lost",

@@ -1,0 +1,103 @@
+package admin
+
+import (
+	"context"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	grpcfront "github.com/ringd/ringd/internal/front/grpc"
+	"github.com/ringd/ringd/ring"
+)
+
+// SalvageProgress is the progress of Backend.Salvage since it began.
+type SalvageProgress struct {
+	// Member and Name are the id and the name of the member whose data directory is read.
+	Member                          ring.MemberID
+	Name                            string
+	PartitionsTotal, PartitionsDone int
+	// ObjectsRead and BytesRead count the objects and the bytes of their encodings. A hint counts
+	// once for each replica slot.
+	ObjectsRead int
+	BytesRead   int64
+	// CopiesChanged counts the owners' copies that the salvaged objects have updated.
+	CopiesChanged int
+	// ObjectsHinted counts the objects stored as hints for unreachable owners. ObjectsLeft counts the
+	// objects that could be neither delivered to an owner nor stored as a hint, and the strict keys
+	// that could not be read or written.
+	ObjectsHinted, ObjectsLeft int
+	RecordsDamaged             int
+	// The next three fields count the strict (linearizable) keys that have an unexpired value in
+	// the salvaged directory:
+	//   - StrictKeysMissing: the cluster has no value, and the key was not restored.
+	//   - StrictKeysWritten: the cluster had no value, and the key was restored.
+	//   - StrictKeysDiffering: the cluster has a different value, and keeps it.
+	StrictKeysMissing, StrictKeysWritten, StrictKeysDiffering int
+	// PartitionsLeft lists the partitions that still have unsalvaged objects, or that could not be read
+	// completely.
+	PartitionsLeft []ring.PartitionID
+	// LastError is the most recent error that left an object unmerged or showed a corrupt record, or
+	// nil.
+	LastError error
+}
+
+// Recover implements ringdv1.AdminServer.
+func (s *Admin) Recover(ctx context.Context, r *ringdv1.RecoverRequest) (*ringdv1.RecoverResponse, error) {
+	if _, err := s.state(); err != nil {
+		return nil, err
+	}
+	got, err := s.backend.Recover(ctx, r.AcceptDataLoss)
+	if err != nil {
+		return nil, grpcfront.StatusOf(err)
+	}
+	out := &ringdv1.RecoverResponse{
+		Epoch:          epochTo(got.State.Ring.Epoch()),
+		Member:         nameOf(got.State, s.backend.Self().ID),
+		MovesCancelled: uint32(got.Cancelled),
+		FeedsReset:     got.FeedsReset,
+	}
+	for _, id := range got.Reached {
+		out.Reached = append(out.Reached, nameOf(got.State, id))
+	}
+	return out, nil
+}
+
+// Salvage implements ringdv1.AdminServer.
+func (s *Admin) Salvage(r *ringdv1.SalvageRequest, stream ringdv1.Admin_SalvageServer) error {
+	state, err := s.state()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(stream.Context())
+	defer cancel()
+	out := progressReporter[ringdv1.SalvageProgress]{send: stream.Send, cancel: cancel}
+	last := new(ringdv1.SalvageProgress)
+	salvage := s.backend.Salvage
+	if r.StrictKeys {
+		salvage = s.backend.SalvageWithStrictKeys
+	}
+	err = salvage(ctx, r.Directory, func(p SalvageProgress) {
+		last = &ringdv1.SalvageProgress{
+			Member:              p.Name,
+			MemberId:            p.Member.String(),
+			PartitionsTotal:     uint32(p.PartitionsTotal),
+			PartitionsDone:      uint32(p.PartitionsDone),
+			ObjectsRead:         uint64(p.ObjectsRead),
+			BytesRead:           uint64(p.BytesRead),
+			CopiesChanged:       uint64(p.CopiesChanged),
+			ObjectsHinted:       uint64(p.ObjectsHinted),
+			ObjectsLeft:         uint64(p.ObjectsLeft),
+			RecordsDamaged:      uint64(p.RecordsDamaged),
+			StrictKeysMissing:   uint64(p.StrictKeysMissing),
+			StrictKeysWritten:   uint64(p.StrictKeysWritten),
+			StrictKeysDiffering: uint64(p.StrictKeysDiffering),
+		}
+		for _, partition := range p.PartitionsLeft {
+			last.PartitionsLeft = append(last.PartitionsLeft, uint32(partition))
+		}
+		if p.LastError != nil {
+			last.LastError = withNames(state, p.LastError.Error())[0]
+		}
+		out.report(last, false)
+	})
+	last.Done = true
+	return out.end(last, err)
+}
