@@ -124,7 +124,7 @@ func TestWritesOfChanges(t *testing.T) {
 			{`changes{assign:"v"}`, replica.Write{Key: partKey("register", crdt.Part{}), Change: crdt.Assign, Value: []byte("v")}},
 			{exactlyOnce + "changes{enable:true}", replica.Write{Key: partKey("flag", crdt.Part{}), Change: crdt.Assign, Value: crdt.Enabled, Once: true, Options: strict}},
 			{exactlyOnce + `changes{remove:"a"` + f.sealed(a, clientContext) + "}", replica.Write{Key: a, Change: crdt.Assign, Delete: true, Context: clientContext, Once: true, Options: strict}},
-			{exactlyOnce + `changes{observe:"a"}`, replica.Write{Key: partKey("hll", crdt.Part{}), Change: crdt.Observe, Value: must(crdt.Sketch(10, [][]byte{{'a'}})), Options: strict}},
+			{exactlyOnce + `changes{observe:"a"}`, replica.Write{Key: partKey("hll", crdt.Part{}), Change: crdt.Observe, Value: must(crdt.Sketch(10, [][]byte{{'a'}})), Once: true, Options: strict}},
 		} {
 			f.ask(requestFor("update", c.want.Key.Type, idField+c.fields))
 			c.want.Request = requestID
