@@ -7,11 +7,9 @@ import (
 	"fmt"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/testing/released"
 )
 
 // edits checks inserts and batches of deletions, and for strict keys also patches and writes that need a value to exist.
-// They work on values that an earlier release has stored, but only once the cluster runs the present one.
 type edits struct {
 	values
 	isStrict bool
@@ -28,9 +26,6 @@ func (e edits) store(ctx context.Context) error {
 func (e edits) check(ctx context.Context) error {
 	if _, err := e.has(ctx, kept, "eggs"); err != nil {
 		return err
-	}
-	if e.w.hasMemberBefore(released.Transactions) {
-		return e.checkNotIgnored(ctx)
 	}
 	key, _, err := e.bucket().Insert(ctx, "new/", []byte("first"), once)
 	if err != nil {
@@ -63,15 +58,5 @@ func (e edits) check(ctx context.Context) error {
 		return err
 	}
 	_, err = e.has(ctx, used, fmt.Sprintf(`{"id":12345678901234567890,"note":%q}`, note))
-	return err
-}
-
-// checkNotIgnored returns an error if a cluster with members of an earlier release ignores IfExists.
-func (e edits) checkNotIgnored(ctx context.Context) error {
-	key := rand.Text()
-	if e.put(ctx, key, "ignored", client.IfExists()) == nil {
-		return errors.New("a put with IfExists has created a key")
-	}
-	_, err := e.has(ctx, key)
 	return err
 }

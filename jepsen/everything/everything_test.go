@@ -26,8 +26,8 @@ func TestEverything(t *testing.T) {
 		})
 	}
 	run("upgrade under load", func(t *testing.T) { upgradeUnderLoad(t, programs) })
-	run("Redis transactions of two releases", func(t *testing.T) { killDuringMultis(t, programs, released.Last) })
-	run("rebuilds during an upgrade", func(t *testing.T) { rebuildDuringUpgrade(t, programs, released.Last) })
+	run("Redis transactions of two releases", func(t *testing.T) { killDuringMultis(t, programs) })
+	run("rebuilds during an upgrade", func(t *testing.T) { rebuildDuringUpgrade(t, programs) })
 	testSitesFrom(t, programs, released.Last)
 	rolling := operation{name: "rolling upgrade", run: upgrade, beginsAt: released.Last}
 	testOperations(t, programs, slices.Concat(operations, []operation{rolling}, operationsFrom(released.Last)))

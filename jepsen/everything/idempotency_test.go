@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/testing/released"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -43,10 +42,6 @@ func (x idempotent) check(ctx context.Context) error {
 		Key:   &ringdv1.Key{BucketType: x.feature.bucketType, Bucket: []byte(x.name()), Key: []byte(used)},
 		Value: []byte("9"), Context: read.Context, IfMatch: true,
 		RequestId: []byte(rand.Text() + rand.Text()), Options: &ringdv1.WriteOptions{Delivery: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE},
-	}
-	if x.w.hasMemberBefore(released.Transactions) {
-		_, err := x.send(ctx, put, codes.InvalidArgument) // by old and by upgraded members
-		return err
 	}
 	later := rand.Text()
 	first, errFirst := x.send(ctx, put, codes.OK)

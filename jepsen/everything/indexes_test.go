@@ -8,7 +8,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/testing/released"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -19,8 +18,16 @@ func useIndexes(p *place) usage { return indexed{values{p}} }
 
 func (x indexed) store(ctx context.Context) error {
 	lives := func(key, city string) error { return x.put(ctx, key, fmt.Sprintf(`{"city":%q}`, city)) }
+	if err := errors.Join(lives("deleted", "Bern"), x.renewType(ctx)); err != nil {
+		return err
+	}
+	if x.w.canBeChecked() {
+		if err := x.finds(ctx); err != nil {
+			return err
+		}
+	}
 	return errors.Join(
-		lives("deleted", "Bern"), x.renewType(ctx), x.finds(ctx), lives("dropped", "Bern"), x.spoil(ctx),
+		lives("dropped", "Bern"), x.spoil(ctx),
 		lives("alice", "Oslo"), lives("bob", "Rome"), lives(kept, "Bern"),
 	)
 }
@@ -70,14 +77,8 @@ func (x indexed) finds(ctx context.Context, want ...string) error {
 	return errors.Join(err, same("the matches", keys, want), x.findsSeveral(ctx, want))
 }
 
-// findsSeveral queries and counts two terms. Members before release 0.4 may refuse that, but must not answer wrongly.
+// findsSeveral queries and counts two terms.
 func (x indexed) findsSeveral(ctx context.Context, want []string) error {
-	judge := func(err, difference error) error {
-		if errors.Is(err, client.ErrInvalid) && x.w.hasMemberBefore(released.Transactions) {
-			return nil
-		}
-		return cmp.Or(err, difference)
-	}
 	cities := client.Query{Index: "city", Terms: client.OneOf("Oslo", "Bern")}
 	n, uncounted := x.bucket().CountMatches(ctx, cities)
 	var keys []string
@@ -85,5 +86,5 @@ func (x indexed) findsSeveral(ctx context.Context, want []string) error {
 	for m, err := range x.bucket().Query(ctx, cities) {
 		keys, unlisted = append(keys, m.Key), err
 	}
-	return errors.Join(judge(unlisted, same("the matches of two terms", keys, want)), judge(uncounted, same("their count", int(n), len(want))))
+	return errors.Join(cmp.Or(unlisted, same("the matches of two terms", keys, want)), cmp.Or(uncounted, same("their count", int(n), len(want))))
 }

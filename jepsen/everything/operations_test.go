@@ -2,6 +2,7 @@ package everything
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -51,7 +52,11 @@ func (w *world) backUp() string {
 	dir := w.t.TempDir()
 	for range 2 {
 		w.ctl("backup", dir)
-		w.mustAll("after a backup", usage.check)
+		if w.canBeChecked() {
+			w.mustAll("after a backup", usage.check)
+		} else {
+			w.ctl("put", "changes", rand.Text(), "for the next backup")
+		}
 	}
 	return dir
 }

@@ -12,13 +12,14 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/released"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // rebuildDuringUpgrade upgrades three members under load. Midway, a member of each release gets all its data from members
 // of the other. No request may fail, and no acknowledged write may be lost.
-func rebuildDuringUpgrade(t *testing.T, programs programs, from string) {
-	last := programs.of(t, from).program("shop")
+func rebuildDuringUpgrade(t *testing.T, programs programs) {
+	last := programs.of(t, released.Last).program("shop")
 	present := programs.present.program("shop")
 	options := []proctest.Option{proctest.Program(last), proctest.Host(proctest.RandomHost()), proctest.Args("--memory", "512MiB")}
 	c := proctest.StartPartitioned(t, 3, 8, options...)

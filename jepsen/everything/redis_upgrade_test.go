@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/released"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -47,10 +48,10 @@ func (y *linkedCounters) increment(ctx context.Context, t *testing.T, conn *grpc
 	return nil
 }
 
-// killDuringMultis has two members of an earlier release and two of this one run transactions on the same keys. It kills a member of
+// killDuringMultis has two members of the last release and two of this one run transactions on the same keys. It kills a member of
 // each release while that has locks, and has a member of the other release settle them.
-func killDuringMultis(t *testing.T, programs programs, from string) {
-	c := proctest.StartPartitioned(t, 4, 8, proctest.Program(programs.of(t, from).program("shop")), proctest.Host(proctest.RandomHost()), proctest.Args("--memory", "512MiB"))
+func killDuringMultis(t *testing.T, programs programs) {
+	c := proctest.StartPartitioned(t, 4, 8, proctest.Program(programs.of(t, released.Last).program("shop")), proctest.Host(proctest.RandomHost()), proctest.Args("--memory", "512MiB"))
 	for _, m := range c.Members[2:] {
 		m.Stop()
 		startAs(m, programs.present.program("shop"))

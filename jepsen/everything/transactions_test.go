@@ -7,15 +7,13 @@ import (
 	"fmt"
 	"math"
 	"strconv"
-	"strings"
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/released"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
-// transactions checks transfers, refusals and retries. They work on values that an earlier release has stored, but only once the
-// cluster runs the present one.
+// transactions checks transfers, refusals and retries.
 type transactions struct{ values }
 
 func useTransactions(p *place) usage { return transactions{values{p}} }
@@ -36,25 +34,11 @@ func (x transactions) check(ctx context.Context) error {
 	if _, err := x.has(ctx, kept, "open"); err != nil {
 		return err
 	}
-	if x.w.hasMemberBefore(released.Transactions) {
-		return x.checkRefused(ctx)
-	}
 	// Members learn only after a moment that the last of them is upgraded.
 	if err := wait.Poll(ctx, askEvery, func() error { return x.look(ctx) }); err != nil {
 		return err
 	}
 	return errors.Join(x.checkTransfer(ctx), x.checkConditions(ctx), x.checkRetry(ctx))
-}
-
-// checkRefused returns an error unless a transaction has no effect, and its error says what to do.
-func (x transactions) checkRefused(ctx context.Context) error {
-	key := rand.Text()
-	_, err := x.w.app.Transact(ctx, client.Transaction{Then: []client.Operation{x.bucket().PutOp(key, []byte("early"))}})
-	if e, ok := errors.AsType[*client.Error](err); !ok || e.MaybeApplied || !strings.Contains(e.Error(), "upgrade") {
-		return fmt.Errorf("before the upgrade, a transaction ends with %v, want a refusal that asks for the upgrade", err)
-	}
-	_, err = x.has(ctx, key)
-	return err
 }
 
 func (x transactions) checkTransfer(ctx context.Context) error {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -136,10 +135,10 @@ func (w *world) beganBefore(commit string) bool {
 	return w.beganAt != "" && released.Before(w.beganAt, commit)
 }
 
-// hasMemberBefore reports whether a member still runs a release that is older than the given one.
-func (w *world) hasMemberBefore(commit string) bool {
-	isOld := func(m *proctest.Process) bool { return m.Program != w.present.program("shop") || !m.Running() }
-	return w.beganBefore(commit) && slices.ContainsFunc(w.Members, isOld)
+// canBeChecked reports whether the members have the RPCs that usage.check calls. Before release 0.4, the client can only
+// fill a cluster.
+func (w *world) canBeChecked() bool {
+	return w.release == w.present || !w.beganBefore(released.Transactions)
 }
 
 func (w *world) must(err error) {
