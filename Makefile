@@ -32,7 +32,7 @@ STAMP = $(shell git rev-parse HEAD >/dev/null 2>&1 && echo -buildvcs=auto)
 # Building buf takes minutes the first time. BUF may name an installed one.
 BUF ?= $(GO) tool -modfile=tools/generate/go.mod buf
 # The folders that .proto files are named relative to (see buf.yaml).
-PROTO_ROOTS := $(wildcard api internal/peer internal/site/mirror)
+PROTO_ROOTS := $(wildcard api internal/peer internal/feature/site/mirror)
 
 BUILD = $(GO) build $(STAMP) -o bin/ ./cmd/ringd ./cmd/ringctl
 
@@ -88,7 +88,7 @@ generate: ## regenerate code from the .proto files, and the reference pages from
 generate.protocol = for root in $(PROTO_ROOTS); do $(BUF) generate $$root -o $$root || exit 1; done
 #: the reference pages, and the chart's alert rules
 generate.pages = \
-	$(GO) test ./cmd/ringd ./cmd/ringctl/internal/command ./internal/monitor ./internal/redis/command -run '^TestReferencePages$$' -update && \
+	$(GO) test ./cmd/ringd ./cmd/ringctl/internal/command ./internal/monitor ./internal/feature/redis/command -run '^TestReferencePages$$' -update && \
 	cp deploy/monitoring/alerts.yml deploy/helm/ringd/alerts.yml
 #: docs/page.png, the web page of a cluster with some traffic; needs Node, npm and Chromium
 generate.picture = $(BUILD) && cd internal/monitor/web/browsertest && $(NPM_CI) && node picture.js "$(CURDIR)/docs/page.png"

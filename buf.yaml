@@ -7,5 +7,5 @@ modules:
     breaking: { use: [FILE] }
   - path: internal/peer
     breaking: { use: [WIRE] }
-  - path: internal/site/mirror
+  - path: internal/feature/site/mirror
     breaking: { use: [WIRE] }

@@ -21,7 +21,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/feature/entity"
 	"github.com/ringd/ringd/internal/member"
 )
 

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/format/knownerror"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // Service is a service that members of the cluster run. Its calls take and return JSON. Package

@@ -10,9 +10,9 @@ import (
 	"google.golang.org/grpc/codes"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // callStep is what a member does with one attempt of a call. If it returns nil, the result is the attempt's number.

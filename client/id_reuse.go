@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/base/idreuse"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // Derive returns the id for one step of the request id, such as "charge" or "refund". The result

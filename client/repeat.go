@@ -5,7 +5,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // This file decides whether a write is sent again after an attempt that may have been applied, or

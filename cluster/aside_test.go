@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/ringd/ringd/internal/datadir"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/datadir"
 )
 
 // This file has the startup checks that need no other member.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringd/ringd/internal/datadir"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/ring"
 )

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/datadir"
 )
 
 // rewrite replaces the content of a file.

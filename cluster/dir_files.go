@@ -9,8 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/internal/base/durable"
-	"github.com/ringd/ringd/internal/datadir"
 )
 
 // readBytes returns the content of the named file, or nil if there is no such file.

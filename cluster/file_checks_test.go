@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/datadir"
 )
 
 func TestStateFileOfAnotherTimeOrClusterIsNotServed(t *testing.T) {

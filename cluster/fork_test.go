@@ -6,9 +6,9 @@ import (
 	"os"
 	"testing"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/datadir"
 )
 
 // snapshotDisk copies the files that commands change, and returns a function that puts them back. It

@@ -15,8 +15,8 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/internal/boltfile"
-	"github.com/ringd/ringd/internal/datadir"
 )
 
 // logFileName is the bbolt file with the entries, the term and the vote, in the directory of a raft log.

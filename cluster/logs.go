@@ -5,10 +5,10 @@ import (
 	"os"
 	"strings"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 )
 

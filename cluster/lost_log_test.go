@@ -15,8 +15,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/datadir"
 )
 
 // newSnapshots returns a store with snapshots of term 1 at some indexes.

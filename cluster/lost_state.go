@@ -9,10 +9,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/datadir"
 )
 
 // regainState replaces a saved cluster state that is missing, corrupt or outdated. It takes the

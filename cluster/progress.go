@@ -6,7 +6,7 @@ import (
 	"os"
 	"sync"
 
-	"github.com/ringd/ringd/internal/datadir"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/ring"
 )
 

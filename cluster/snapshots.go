@@ -13,8 +13,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/datadir"
 )
 
 // Raft keeps the snapshots in snapshotsDir, in the directory of the log. Each is a directory with two

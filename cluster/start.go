@@ -10,10 +10,10 @@ import (
 	"time"
 	"uuid"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -4,9 +4,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 )
 

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/datadir"
 )
 
 // A wrong state is kept in discardedStateFile. The next start reports it, and renames it to damagedStateFile.

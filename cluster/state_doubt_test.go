@@ -6,8 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/datadir"
 )
 
 func TestAnotherNonceOrAnEarlierRingProvesAFork(t *testing.T) {

@@ -1,8 +1,8 @@
 package handoff
 
 import (
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // Side is one vnode's replica of a key, together with the version vector of all writes that the

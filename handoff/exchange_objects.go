@@ -3,8 +3,8 @@ package handoff
 import (
 	"slices"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // This file has the steps in which an Exchange compares the heads of keys that differ, and sends

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // One exchange brings over every key of every class, also if pages end inside a leaf, and more keys or leaves

@@ -3,9 +3,9 @@ package handoff_test
 import (
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // acknowledgedByBoth makes a write that only A and F acknowledge. A is an owner, and F a fallback for B. Then

@@ -3,8 +3,8 @@ package handoff_test
 import (
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // Only the first two owners hold the keys of a bucket type with n=2. What the third owner has *seen* says

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // The tests in files named knownbugs_* each guard against a bug that stores of this kind are known for. Those

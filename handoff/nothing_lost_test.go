@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 var seeds = flag.Uint64("handoff.seeds", 20, "how many random histories TestNothingIsLostOrComesBack tries")

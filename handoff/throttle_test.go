@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 )
 

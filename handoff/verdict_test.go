@@ -3,8 +3,8 @@ package handoff
 import (
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // An owner that has seen only earlier writes of the suspect's actor has missed the suspect. That proves

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // acknowledged has what clients may rely on for a key. A value that a quorum acknowledged stays until a later

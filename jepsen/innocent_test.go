@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/faultfs"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/jepsen/internal/cluster"
-	"github.com/ringd/ringd/jepsen/internal/faultfs"
 	"github.com/ringd/ringd/jepsen/internal/liveness"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/register"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -1,6 +1,6 @@
 package quorum
 
-import "github.com/ringd/ringd/causal"
+import "github.com/ringd/ringd/replica/causal"
 
 // ClientContext returns the context that a client gets in place of c, the context of a read or a
 // write that has resulted in the object o. The context must fit into an HTTP header, so a long one

@@ -1,8 +1,8 @@
 package quorum
 
 import (
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // CounterRead plans the reads needed to compute the value of a counter, and adds up their results.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // An owner *refutes* a value if its seen vector covers the value, and its record says nothing of it.

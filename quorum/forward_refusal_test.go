@@ -3,9 +3,9 @@ package quorum_test
 import (
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 func TestSlowOwnerDecidesWhatItsHedgeCantTell(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // This file enforces SiblingsMax and ObjectBytesMax for a key, although each of its n owners coordinates writes.

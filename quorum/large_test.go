@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // limitedView gives each owner an allowance of 10 siblings and 100 bytes.

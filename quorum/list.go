@@ -3,8 +3,8 @@ package quorum
 import (
 	"slices"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // List is a page of a key or bucket listing, merged from several owners and sorted in byte order.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // newKeysPut carries out many puts of one partition as a single [Put], so that they share its messages and its work.

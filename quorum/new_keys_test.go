@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // putsOf returns a put for each letter, which is its key.

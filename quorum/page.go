@@ -3,8 +3,8 @@ package quorum
 import (
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // Page reads a page of a sorted list from R owners of a partition and merges their answers. The

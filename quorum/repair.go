@@ -3,8 +3,8 @@ package quorum
 import (
 	"slices"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // startRepairs begins read repair: it sends the merged object to the owners whose replicas are out

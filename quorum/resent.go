@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // resentLeadMax is how far the timestamp in a resent write's request id may be ahead of the

@@ -1,9 +1,9 @@
 package quorum
 
 import (
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/format/scanpage"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // A merge of replicas has only values that one of them has. So a key that none of its R owners lists

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/internal/liveness"
+	"github.com/ringd/ringd/quorum/liveness"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )

@@ -3,9 +3,9 @@ package quorum_test
 import (
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // TestFallbackStandsInWhileAMoveIsStalled lets the owner a refuse requests because of a move. If that

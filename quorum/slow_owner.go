@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/internal/liveness"
+	"github.com/ringd/ringd/quorum/liveness"
 )
 
 // expire checks whether the op has waited long enough for the current member. If so, it marks that

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/internal/liveness"
 	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/quorum/liveness"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )

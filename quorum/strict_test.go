@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
 )
 
 func strictView(self, down string) quorum.View {

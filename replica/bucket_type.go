@@ -7,7 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // DefaultBucketType is the name of the type that every cluster has.

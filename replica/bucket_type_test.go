@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // TestValidate tries each property of a bucket type on both sides of its limits.

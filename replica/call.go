@@ -1,6 +1,6 @@
 package replica
 
-import "github.com/ringd/ringd/causal"
+import "github.com/ringd/ringd/replica/causal"
 
 // Call is a remote call of a service's method. It is sent to a member that runs the service.
 type Call struct {

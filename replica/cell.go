@@ -3,7 +3,7 @@ package replica
 import (
 	"slices"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -104,7 +104,7 @@ type Imported struct {
 	Writes CellVectors
 	// Compared records when the last full comparison of keys with each other site ended. It uses
 	// version vectors as maps: the actor stands for a site, and the counter is a Unix time in
-	// seconds. Package internal/site/pass adds entries of its own, such as the number of differing
+	// seconds. Package internal/feature/site/pass adds entries of its own, such as the number of differing
 	// keys.
 	Compared CellVectors
 }

@@ -100,7 +100,7 @@
 //	Suspects         owner → its own vnode                         SuspectsAnswer
 //	AcceptLoss       owner → its own vnode                         LossAnswer
 //
-//	Copy a cell to another site (internal/site)
+//	Copy a cell to another site (internal/feature/site)
 //	ExportLog        member at one end of a link → source          ExportAnswer
 //	ExportRange      member at one end of a link → source          ExportAnswer
 //	ListCell         member at either end → source or reader       ListCellAnswer

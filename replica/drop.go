@@ -1,8 +1,8 @@
 package replica
 
 import (
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
 )
 

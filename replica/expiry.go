@@ -1,8 +1,8 @@
 package replica
 
 import (
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // Shown returns o as a client would see it at the given time, in Unix milliseconds: see

@@ -1,6 +1,6 @@
 package replica
 
-import "github.com/ringd/ringd/causal"
+import "github.com/ringd/ringd/replica/causal"
 
 // These messages go from a fallback to its own vnode.
 

@@ -6,7 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // Indexes is a sorted, comma-separated list of a bucket type's secondary indexes. Each is named by

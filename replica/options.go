@@ -3,7 +3,7 @@ package replica
 import (
 	"time"
 
-	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // Return says what a write returns besides its context.

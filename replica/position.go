@@ -6,13 +6,13 @@ import (
 	"math"
 	"time"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 )
 
 // Position says how far a reader has come in the feed of one partition. It is valid at every owner
 // of the partition. The zero value is the start, where the reader has received nothing.
-// internal/feed/DESIGN.md explains the fields.
+// internal/feature/feed/DESIGN.md explains the fields.
 type Position struct {
 	// Told is a version vector for the whole partition. The reader has received the effect of every
 	// write that the vector covers.

@@ -6,8 +6,8 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -1,7 +1,7 @@
 package replica
 
 // RedisBatch asks an owner of a strict key to carry out Redis' commands on that key. Package
-// internal/redis/keyset encodes the batch and its answer.
+// internal/feature/redis/keyset encodes the batch and its answer.
 type RedisBatch struct{ Body []byte }
 
 // RedisAnswer has the results of a RedisBatch.

@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
 )
 

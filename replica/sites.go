@@ -3,11 +3,11 @@ package replica
 import (
 	"strings"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // The messages in this file copy a [Cell], a subset of a bucket type's keys, from an owner at one
-// site, the source, to an owner at another site, the reader. internal/site/DESIGN.md explains them.
+// site, the source, to an owner at another site, the reader. internal/feature/site/DESIGN.md explains them.
 //
 // The fields named Known are version vectors that cover all writes that a vnode has merged, both
 // local ones and those imported from other sites. The fields named Life identify a vnode's

@@ -1,6 +1,6 @@
 package replica
 
-import "github.com/ringd/ringd/causal"
+import "github.com/ringd/ringd/replica/causal"
 
 // These messages let the owners of a strict key agree on its state. Package register explains the protocol.
 

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 func fieldOf(err error) string {

@@ -5,10 +5,10 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 )
 
-// These are the parts of a transaction that travel to the leaders of its keys. Package internal/txn
+// These are the parts of a transaction that travel to the leaders of its keys. Package replica/txn
 // explains the protocol.
 
 // Transaction is one attempt to change several keys together.

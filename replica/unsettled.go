@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // RedisType is the strict bucket type that has Redis' keys.

@@ -3,7 +3,7 @@ package replica
 import (
 	"time"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 )
 

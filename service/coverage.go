@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/feature/entity"
 )
 
 // Coverage is a method that is called in every partition, and whose results are merged into one.

@@ -3,7 +3,7 @@ package service
 import (
 	"encoding/json"
 
-	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/feature/entity"
 )
 
 // DecodeState returns the state in a value that a [Strict] entity has stored. It is for programs

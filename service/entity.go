@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/feature/entity"
 )
 
 // Entity is the instance of a service for one key, as passed to a handler. The handler must not use

@@ -1,6 +1,6 @@
 package service
 
-import "github.com/ringd/ringd/internal/entity"
+import "github.com/ringd/ringd/internal/feature/entity"
 
 // Map is the state of a [Merging] entity: counters, sets, registers and flags by name. It is stored
 // as an object of the data type map. A handler sees its own changes immediately, and those made by

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/feature/entity"
 )
 
 // Message is a kind of durable message between [Strict] entities, with an argument of type A. The

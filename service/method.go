@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/feature/entity"
 	"github.com/ringd/ringd/internal/format/jsonscan"
 )
 

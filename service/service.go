@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/feature/entity"
 	"github.com/ringd/ringd/internal/format/jsonscan"
 )
 

@@ -3,7 +3,7 @@ package storage
 import (
 	"encoding/binary"
 
-	"github.com/ringd/ringd/sortkey"
+	"github.com/ringd/ringd/internal/base/sortkey"
 )
 
 // changeLogsName is the prefix under which a partition's change logs are stored among the vnode's

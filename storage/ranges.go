@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/ringd/ringd/sortkey"
+	"github.com/ringd/ringd/internal/base/sortkey"
 )
 
 // AllRange returns the range of all keys. Every key begins with a letter that names its keyspace.

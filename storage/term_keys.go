@@ -1,6 +1,6 @@
 package storage
 
-import "github.com/ringd/ringd/sortkey"
+import "github.com/ringd/ringd/internal/base/sortkey"
 
 // AppendTermKey appends the key of an entry of a secondary index. Its name consists of a term and
 // an object's key. The entry has no value.

@@ -3,8 +3,8 @@ package vnode
 import (
 	"slices"
 
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 

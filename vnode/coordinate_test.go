@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 func TestSiblingsAndContext(t *testing.T) {

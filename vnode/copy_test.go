@@ -3,8 +3,8 @@ package vnode_test
 import (
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // While no owner answers, a client reads the member's own copy, and gets a context that names its value.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/vnode"
 )
 

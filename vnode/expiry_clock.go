@@ -1,6 +1,6 @@
 package vnode
 
-import "github.com/ringd/ringd/causal"
+import "github.com/ringd/ringd/replica/causal"
 
 // expiryClock decides whether values have expired. The fields reached and timeOfDay are a lower and
 // an upper bound on the true time, in Unix milliseconds (see view.View.TimeReached and TimeOfDay).

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
 	"github.com/ringd/ringd/vnode/internal/memberindex"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/vnode"
 )
 

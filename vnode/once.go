@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // The id of an exactly-once request is stored with its effect: in the sibling, later in

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/format/jsonpatch"
 	"github.com/ringd/ringd/internal/format/mergepatch"
 	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // patcher is the register.Patcher of a bucket type with the given indexes.

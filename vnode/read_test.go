@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // TestLargeValuesAreLeftOut: a vnode does not read values that have more bytes than the request allows. It answers

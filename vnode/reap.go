@@ -3,8 +3,8 @@ package vnode
 import (
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/records"
 	"github.com/ringd/ringd/vnode/internal/view"

@@ -3,8 +3,8 @@ package vnode
 import (
 	"time"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
 )
 
 // The record of a deleted strict (linearizable) key can be removed once the vnode's version vector

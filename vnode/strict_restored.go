@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
 )
 
 // skipForgottenTerms closes the Paxos terms that this vnode may have known before it was put back

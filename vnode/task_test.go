@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/testing/vnodetest"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // TestTransferMeetsWhatIsThere: objects that arrive in the order of their keys, as in a move, are merged with those that

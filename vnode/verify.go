@@ -4,9 +4,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // A write that the seen vector covers, and that the vnode does not hold, counts as deleted. If the

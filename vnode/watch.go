@@ -4,14 +4,14 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
 	"github.com/ringd/ringd/ring"
 )
 
 // This file tells backups which keys are part of transactions over several keys.
-// internal/backup/cut/DESIGN.md has the protocol.
+// internal/feature/backup/cut/DESIGN.md has the protocol.
 
 const (
 	// watchesMax bounds the number of backups for which an executor tracks transactions. At the limit,

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // TestFixedPartsOfABucketType checks that no update changes where objects are stored or how they are read.

@@ -10,7 +10,7 @@ import (
 )
 
 // History is what a cluster records about a bucket type that it shares with other sites, so that no
-// site mistakes lost data for deleted data. internal/site/DESIGN.md has the rules.
+// site mistakes lost data for deleted data. internal/feature/site/DESIGN.md has the rules.
 type History struct {
 	// LostIn is the epoch in which this site last lost, or may have lost, writes to the bucket type. It
 	// is zero if that never happened.

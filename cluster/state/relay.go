@@ -3,7 +3,7 @@ package state
 import (
 	"time"
 
-	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // RelayLagMax is the lag reported for a site from which nothing has arrived yet.

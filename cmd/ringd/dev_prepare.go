@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/ringd/ringd/internal/datadir"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/internal/member"
 )
 

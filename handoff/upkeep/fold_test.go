@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/testing/countertest"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/vnode"
 )

@@ -11,7 +11,7 @@ import (
 
 // intentCleanup removes the intents (locks) and commit records that transactions have left at keys which no
 // request touches. It visits only partitions whose vnodes have reported such keys.
-// internal/txn/DESIGN.md has the reasons.
+// replica/txn/DESIGN.md has the reasons.
 type intentCleanup struct {
 	// watched maps each partition with leftover transaction state to the key after which its cleanup
 	// resumes.

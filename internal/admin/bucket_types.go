@@ -11,12 +11,12 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/format/counts"
 	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // bucketTypesMax bounds the bucket types, because members save and send the cluster state as a whole.

@@ -4,18 +4,18 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/feature/txn/strict"
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/member/observe"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/internal/request/listing"
-	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -11,11 +11,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/crdt"
-	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/keyset"
+	"github.com/ringd/ringd/internal/feature/redis/command"
+	"github.com/ringd/ringd/internal/feature/redis/keyset"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -10,7 +10,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff/upkeep"
-	"github.com/ringd/ringd/internal/backup/backingup"
+	"github.com/ringd/ringd/internal/feature/backup/backingup"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )

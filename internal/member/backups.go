@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ringd/ringd/internal/backup/objects"
-	"github.com/ringd/ringd/internal/backup/vault"
-	"github.com/ringd/ringd/internal/bulk/extsort"
+	"github.com/ringd/ringd/internal/feature/backup/objects"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
+	"github.com/ringd/ringd/internal/feature/bulk/extsort"
 	"github.com/ringd/ringd/internal/member/backups"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/ring"

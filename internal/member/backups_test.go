@@ -10,7 +10,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
 	"github.com/ringd/ringd/internal/testing/kubemock"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"

@@ -16,7 +16,7 @@ import (
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/access/audit"
 	"github.com/ringd/ringd/internal/access/password"
-	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/feature/entity"
 	"github.com/ringd/ringd/internal/member/ports"
 	"github.com/ringd/ringd/internal/member/services"
 )

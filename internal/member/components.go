@@ -4,13 +4,13 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/feature/topic"
 	"github.com/ringd/ringd/internal/member/crowded"
 	"github.com/ringd/ringd/internal/member/elastic"
 	"github.com/ringd/ringd/internal/member/observe"
 	"github.com/ringd/ringd/internal/member/quotas"
 	"github.com/ringd/ringd/internal/member/services"
 	"github.com/ringd/ringd/internal/member/topics"
-	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/base/bytesize"
 	"github.com/ringd/ringd/internal/base/memory"
-	"github.com/ringd/ringd/internal/kube"
+	"github.com/ringd/ringd/internal/member/kube"
 	"github.com/ringd/ringd/internal/member/stoppolicy"
 	"github.com/ringd/ringd/internal/monitor"
 	"github.com/ringd/ringd/internal/monitor/tracing"

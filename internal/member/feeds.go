@@ -3,8 +3,8 @@ package member
 import (
 	"context"
 
-	"github.com/ringd/ringd/internal/feed"
-	"github.com/ringd/ringd/internal/feed/wake"
+	"github.com/ringd/ringd/internal/feature/feed"
+	"github.com/ringd/ringd/internal/feature/feed/wake"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"

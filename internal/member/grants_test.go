@@ -10,11 +10,11 @@ import (
 	"google.golang.org/grpc/codes"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/access/audit"
 	"github.com/ringd/ringd/internal/format/lockrecord"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 func TestGrants(t *testing.T) {

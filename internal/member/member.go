@@ -15,8 +15,9 @@ import (
 	"github.com/ringd/ringd/internal/base/gate"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/base/yield"
-	"github.com/ringd/ringd/internal/entity"
-	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/internal/feature/entity"
+	"github.com/ringd/ringd/internal/feature/feed"
+	"github.com/ringd/ringd/internal/feature/site"
 	"github.com/ringd/ringd/internal/member/backups"
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/member/crowded"
@@ -32,7 +33,6 @@ import (
 	"github.com/ringd/ringd/internal/member/topics"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/request"
-	"github.com/ringd/ringd/internal/site"
 )
 
 // Member is a running member of a cluster. It wires its parts together, and passes the calls of

@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/kube"
+	"github.com/ringd/ringd/internal/member/kube"
 	"github.com/ringd/ringd/internal/member/pods"
 )
 

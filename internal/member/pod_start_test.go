@@ -11,9 +11,9 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/admin"
-	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/internal/member/pods"
 	"github.com/ringd/ringd/internal/testing/kubemock"
 	"github.com/ringd/ringd/internal/testing/proctest"

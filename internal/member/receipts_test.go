@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/testing/wait"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 func TestARaiseOfTheWindowOutlastsARestartOfAllMembers(t *testing.T) {

@@ -4,19 +4,19 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/feature/redis/keyset"
+	"github.com/ringd/ringd/internal/feature/redis/store"
 	"github.com/ringd/ringd/internal/format/redisdb"
-	"github.com/ringd/ringd/internal/liveness"
 	"github.com/ringd/ringd/internal/member/observe"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/peer"
-	"github.com/ringd/ringd/internal/redis/keyset"
-	"github.com/ringd/ringd/internal/redis/store"
 	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/quorum/liveness"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -12,16 +12,16 @@ import (
 	"google.golang.org/grpc/codes"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/audit"
+	"github.com/ringd/ringd/internal/feature/redis/script"
 	"github.com/ringd/ringd/internal/member/coordinator"
-	"github.com/ringd/ringd/internal/redis/script"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // redisRequestOf returns one transaction. Semicolons separate its commands, and spaces their arguments.

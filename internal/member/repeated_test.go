@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // An import sends the same value with the same request id, also after the value has gone.

@@ -11,7 +11,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/audit"
 	"github.com/ringd/ringd/internal/access/certs"
-	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/feature/redis/command"
 	"github.com/ringd/ringd/internal/testing/redistest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/peer"
-	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/txn"
 )
 
 // Salvage changes a strict key only if it is asked to, and only if the key has no value.

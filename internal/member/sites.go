@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 
 	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/feature/site"
 	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/member/cuts"
 	"github.com/ringd/ringd/internal/member/quotas"
 	"github.com/ringd/ringd/internal/member/stopcheck"
 	"github.com/ringd/ringd/internal/request"
-	"github.com/ringd/ringd/internal/site"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"

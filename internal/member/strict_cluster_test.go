@@ -14,8 +14,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/testing/wait"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // strictClient calls the KV service of one member for keys of one strict bucket type.

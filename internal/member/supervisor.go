@@ -10,7 +10,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/feature/entity"
 	"github.com/ringd/ringd/internal/member/elastic"
 	"github.com/ringd/ringd/replica"
 )

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // TestAllocations counts what a request and its answer allocate on their whole way, in both members. That depends on no

@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 func answerWith(m replica.Message) echo {

@@ -7,8 +7,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/pacing"
+	"github.com/ringd/ringd/internal/feature/topic"
 	"github.com/ringd/ringd/internal/request/checks"
-	"github.com/ringd/ringd/internal/topic"
 )
 
 // ChannelKind is the way in which a Redis client names topics: by channel, pattern or shard

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // clearOfFirstEntry reads the first entry, and returns a function that clears with the entry's context.

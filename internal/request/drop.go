@@ -9,12 +9,12 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/format/counts"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/records"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
 )
 

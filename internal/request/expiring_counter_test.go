@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // Owner 2 brings back the first state of owner 0's tally. Only an expired sibling has the later state.

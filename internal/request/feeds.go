@@ -5,7 +5,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/pacing"
-	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/internal/feature/feed"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/feeds"
 )

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 func (c *Core) fetch(ctx context.Context, r *ringdv1.FetchRequest) (*ringdv1.FetchResponse, error) {

@@ -6,8 +6,8 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/feature/txn/hold"
 	"github.com/ringd/ringd/internal/request/checks"
-	"github.com/ringd/ringd/internal/txn/hold"
 )
 
 // heldShare limits how long a backup may delay a request: by 1/heldShare of its remaining time.

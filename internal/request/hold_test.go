@@ -9,7 +9,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/admission"
-	"github.com/ringd/ringd/internal/txn/hold"
+	"github.com/ringd/ringd/internal/feature/txn/hold"
 	"github.com/ringd/ringd/replica"
 )
 

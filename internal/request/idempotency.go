@@ -6,11 +6,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/feature/txn/strict"
 	"github.com/ringd/ringd/internal/format/callresult"
 	"github.com/ringd/ringd/internal/request/idempotency"
-	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // attempt carries out a call whose request has an idempotency key.

@@ -8,8 +8,8 @@ import (
 	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/quorum"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/register"
 )
 
 func (c *Core) get(ctx context.Context, r *ringdv1.GetRequest) (*ringdv1.GetResponse, error) {

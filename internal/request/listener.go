@@ -8,8 +8,8 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/feature/topic"
 	"github.com/ringd/ringd/internal/request/checks"
-	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/replica"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/keyio"
 	"github.com/ringd/ringd/quorum"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/register"
 )
 
 // The bounds of a lease id, in bytes. Two callers with the same id would both hold the lock, so the

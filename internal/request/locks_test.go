@@ -5,10 +5,10 @@ import (
 	"testing/synctest"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // admitWithinRates is an Admission that runs all requests that pass the rates.

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/keyio"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // overwrite reads a key's context and then puts a value that replaces all siblings.

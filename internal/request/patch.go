@@ -5,14 +5,14 @@ import (
 	"context"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/format/jsonpatch"
 	"github.com/ringd/ringd/internal/format/mailbox"
 	"github.com/ringd/ringd/internal/format/mergepatch"
 	"github.com/ringd/ringd/internal/request/checks"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
 )
 
 // patch checks a patch, and sends it to the key's leader, which applies it: see vnode/patch.go.

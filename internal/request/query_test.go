@@ -14,12 +14,12 @@ import (
 	"pgregory.net/rapid"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/pacing"
+	"github.com/ringd/ringd/internal/feature/redis/command"
+	"github.com/ringd/ringd/internal/feature/redis/keyset"
+	"github.com/ringd/ringd/internal/feature/redis/store"
 	"github.com/ringd/ringd/internal/format/resp"
-	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/keyset"
-	"github.com/ringd/ringd/internal/redis/store"
 	"github.com/ringd/ringd/internal/request/workpool"
 	"github.com/ringd/ringd/replica"
 )

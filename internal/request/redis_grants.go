@@ -7,8 +7,8 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/guard"
 	"github.com/ringd/ringd/internal/access/pacing"
+	"github.com/ringd/ringd/internal/feature/redis/command"
 	"github.com/ringd/ringd/internal/format/redisdb"
-	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/request/checks"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/account"
-	"github.com/ringd/ringd/internal/redis/store"
+	"github.com/ringd/ringd/internal/feature/redis/store"
 )
 
 // RedisTallies returns the key counts of the Redis databases. They are zero for databases that the

@@ -3,8 +3,8 @@ package request
 import (
 	"context"
 
-	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/store"
+	"github.com/ringd/ringd/internal/feature/redis/command"
+	"github.com/ringd/ringd/internal/feature/redis/store"
 )
 
 // A RedisWaiter notifies a connection when to retry a blocking command. It does not pop anything

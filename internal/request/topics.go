@@ -8,8 +8,8 @@ import (
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/guard"
 	"github.com/ringd/ringd/internal/access/pacing"
+	"github.com/ringd/ringd/internal/feature/topic"
 	"github.com/ringd/ringd/internal/request/checks"
-	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/replica"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/feature/topic"
 	"github.com/ringd/ringd/internal/request/checks"
-	"github.com/ringd/ringd/internal/topic"
 )
 
 // outdatedLogin is a caller that may do nothing until a check has logged it in again.

@@ -7,13 +7,13 @@ import (
 	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/pacing"
+	"github.com/ringd/ringd/internal/feature/txn/strict"
 	"github.com/ringd/ringd/internal/request/checks"
-	"github.com/ringd/ringd/internal/txn/strict"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
 )
 
 // Transactor is a Member that carries out transactions over strict keys.

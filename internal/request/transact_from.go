@@ -4,11 +4,11 @@ import (
 	"context"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/feature/txn/strict"
 	"github.com/ringd/ringd/internal/request/checks"
-	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // This file validates a TransactRequest and converts it to a strict.Request.

@@ -9,11 +9,11 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/keyio"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 func (c *Core) update(ctx context.Context, r *ringdv1.UpdateRequest) (*ringdv1.UpdateResponse, error) {

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/ringd/ringd/internal/testing/faultfs"
 	"github.com/ringd/ringd/jepsen/diskfaults/layout"
-	"github.com/ringd/ringd/jepsen/internal/faultfs"
 )
 
 // fault is a way to break a file.

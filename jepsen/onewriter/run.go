@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/faultfs"
 	"github.com/ringd/ringd/jepsen/internal/cluster"
-	"github.com/ringd/ringd/jepsen/internal/faultfs"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
 	"github.com/ringd/ringd/jepsen/internal/liveness"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringd/ringd/internal/testing/faultfs"
 	"github.com/ringd/ringd/jepsen/internal/cluster"
-	"github.com/ringd/ringd/jepsen/internal/faultfs"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
 	"github.com/ringd/ringd/jepsen/internal/liveness"
 	"github.com/ringd/ringd/jepsen/internal/slowlink"

@@ -262,7 +262,7 @@ func TestGuideToBackups(t *testing.T) {
 	})
 }
 
-// Members with a lower wire version stand in for the old release. jepsen/everything upgrades real releases.
+// Members with a lower wire version stand in for the old release. tests/everything upgrades real releases.
 func TestGuideToUpgrades(t *testing.T) {
 	t.Parallel()
 	o := newOperator(t)

@@ -29,7 +29,7 @@ func askStopRoute(t *testing.T, m *proctest.Process) string {
 	return fmt.Sprint(response.StatusCode, " ", string(text))
 }
 
-// TestRollingRestart in jepsen/alarms has rolling restarts under load.
+// TestRollingRestart in tests/alarms has rolling restarts under load.
 func TestOkToStop(t *testing.T) {
 	t.Parallel()
 	c := proctest.StartPartitioned(t, 3, 8)

@@ -15,10 +15,10 @@ import (
 	"google.golang.org/grpc/codes"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // twoWrites is a pair of writes of one key, of which the first must not undo the second.

@@ -19,7 +19,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
-	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/replica/register"
 )
 
 const buyers, ordersEach = 4, 9

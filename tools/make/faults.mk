@@ -17,7 +17,7 @@ RUNS ?= 1000
 # Which keys the runs of "make sim" have: all, strict (only strict keys, which is much faster), transactions, batches (transactions that share reads), others, feeds (keys with change feeds), ranges (keys that are listed in order), indexes (keys that are queried and dropped), raise (while the cluster gets more replicas), sites (in three linked clusters), or many (on 300 members).
 KEYS ?= all
 
-BACKUP_TEST = $(TEST) -tags nightly ./jepsen/backups -count=1 -v
+BACKUP_TEST = $(TEST) -tags nightly ./tests/backups -count=1 -v
 
 .PHONY: sim jepsen disk-faults backup-test
 

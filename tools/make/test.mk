@@ -12,16 +12,16 @@ AFTER ?=
 # A test's folder decides its tier. CONTRIBUTING.md describes the tiers.
 # Some tests of clusters can't move to tests/, because they use unexported names or are examples. The slowest come first.
 INTEGRATION := ./internal/member ./cmd/ringctl/internal/command ./tests/integration/... ./cluster ./client/coord ./service \
-	./jepsen/internal/faultfs ./devcluster ./examples/...
+	./internal/testing/faultfs ./devcluster ./examples/...
 # The packages of E2E_IDLE mostly wait for timeouts. Each of the others fills two cores.
-E2E_IDLE := ./jepsen ./jepsen/alarms ./jepsen/internal/clockshift ./jepsen/onewriter
-E2E := ./tests/e2e ./jepsen/everything $(E2E_IDLE)
+E2E_IDLE := ./jepsen ./tests/alarms ./internal/testing/clockshift ./jepsen/onewriter
+E2E := ./tests/e2e ./tests/everything $(E2E_IDLE)
 MODELS := ./internal/testing/model/...
 
 # The race detector would find nothing in these unit tests, because they start no goroutines.
-SEQUENTIAL := $(addprefix ./,internal/testing/sim ring causal replica sortkey crdt vnode quorum handoff cluster/state \
+SEQUENTIAL := $(addprefix ./,internal/testing/sim ring replica replica/causal replica/crdt internal/base/sortkey vnode quorum handoff cluster/state \
 	$(addprefix vnode/internal/,changelog hints history indexes records tree view) \
-	internal/redis/command internal/format/resp internal/redis/paged internal/redis/value)
+	internal/feature/redis/command internal/format/resp internal/feature/redis/paged internal/feature/redis/value)
 # Nor in these, which test no code of the product in their own process.
 UNRACED := ./tests/smoke ./internal/testing/imports ./internal/testing/links ./internal/testing/plants ./jepsen/internal/report ./jepsen/onewriter/model
 
@@ -34,7 +34,7 @@ CONCURRENT = $(call tested-except,$(INTEGRATION) $(E2E) $(MODELS) $(SEQUENTIAL) 
 PARALLEL := -parallel 8
 # On two slow cores, a package can come near Go's limit of ten minutes. "make lint" runs go vet, so the tests leave it out.
 TEST := $(GO) test -timeout 20m -vet=off
-EVERYTHING := $(TEST) -tags nightly ./jepsen/everything -count=1
+EVERYTHING := $(TEST) -tags nightly ./tests/everything -count=1
 # The race detector needs cgo. The tag keeps Pebble from compiling a C library then, which ringd does not use.
 RACE := -race -tags pebblegozstd
 # By default, the detector sleeps for a second before each exit. It also maps its shadow memory anew for each large
@@ -68,7 +68,7 @@ e2e: ## clusters of real processes: the parts clusters and jepsen; some tests ne
 e2e.clusters = $(TEST) $(PARALLEL) ./tests/e2e
 #: the tests in jepsen, with the rolling upgrade from the last release
 e2e.jepsen = failed=0; \
-	$(TEST) $(PARALLEL) ./jepsen/everything || failed=1; \
+	$(TEST) $(PARALLEL) ./tests/everything || failed=1; \
 	$(TEST) -p 2 $(PARALLEL) $(E2E_IDLE) && exit $$failed
 # On up to three cores, a member has a single executor. Only the tests get the variable, not the compiler.
 #: whole members with six executors each, as on 16 cores

@@ -1,5 +1,5 @@
 // Package mailbox defines the part of an entity's record that holds its messages: the outbox of a
-// sender, and the inbox in which a receiver recognises duplicates. internal/entity/DESIGN.md
+// sender, and the inbox in which a receiver recognises duplicates. internal/feature/entity/DESIGN.md
 // describes the protocol.
 //
 // No method changes an outbox or an inbox in place, so copies of a record may share them.

@@ -3,8 +3,8 @@ package term_test
 import (
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/format/term"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 func TestTextsThatResembleNumbers(t *testing.T) {

@@ -3,7 +3,7 @@ package term
 import (
 	"strings"
 
-	"github.com/ringd/ringd/sortkey"
+	"github.com/ringd/ringd/internal/base/sortkey"
 )
 
 // Term is a text or a number under which an index lists a key.

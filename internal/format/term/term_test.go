@@ -9,8 +9,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/format/term"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 func TestTermsOfValues(t *testing.T) {

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // pages is a member that returns the given pages of parts in order, whatever it is asked for. After the last one

@@ -20,13 +20,13 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
 )
 

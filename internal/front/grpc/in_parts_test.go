@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // TestLargeKeyInParts: if a key is too large for one answer, the error says that it can be read in parts. No

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // lazy is the stream of a pipeline. Its client reads no answers until may is closed.

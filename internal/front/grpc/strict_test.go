@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // If the owners of a strict key answer with a value, the member shows it, even if it has expired by this member's clock.

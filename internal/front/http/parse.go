@@ -14,9 +14,9 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/base/duration"
-	"github.com/ringd/ringd/internal/clientseries"
 	"github.com/ringd/ringd/internal/format/position"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/replica/clientseries"
 )
 
 // This file parses the values of parameters, headers and JSON fields. It checks their form. Package

@@ -1,6 +1,6 @@
 package http
 
-import "github.com/ringd/ringd/internal/clientseries"
+import "github.com/ringd/ringd/replica/clientseries"
 
 // This file offers exactly-once writes of strict keys without a receipt. The client takes its
 // idempotency keys from a series, and the stored key remembers the latest one.

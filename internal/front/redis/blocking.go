@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/feature/redis/command"
 	"github.com/ringd/ringd/internal/format/resp"
-	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/request"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/glob"
+	"github.com/ringd/ringd/internal/feature/redis/command"
 	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/resp"
-	"github.com/ringd/ringd/internal/redis/command"
 )
 
 // redisVersion is the Redis version that ringd reports. Client libraries use it to decide which

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/glob"
+	"github.com/ringd/ringd/internal/feature/redis/command"
 	"github.com/ringd/ringd/internal/format/resp"
-	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/request"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/internal/base/glob"
+	"github.com/ringd/ringd/internal/feature/redis/command"
 	"github.com/ringd/ringd/internal/format/resp"
-	"github.com/ringd/ringd/internal/redis/command"
 )
 
 // masterNames are the names that SENTINEL MASTERS lists. A client that asks for a master by name

@@ -14,7 +14,7 @@ import (
 	"github.com/ringd/ringd/internal/base/gate"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/base/workers"
-	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/feature/redis/command"
 	"github.com/ringd/ringd/internal/request"
 )
 

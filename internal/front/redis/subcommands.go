@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringd/ringd/internal/feature/redis/command"
 	"github.com/ringd/ringd/internal/format/resp"
-	"github.com/ringd/ringd/internal/redis/command"
 )
 
 // subcommands holds the subcommands of a command such as CLIENT, by their names in lower case.

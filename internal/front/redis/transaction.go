@@ -3,8 +3,8 @@ package redis
 import (
 	"strings"
 
+	"github.com/ringd/ringd/internal/feature/redis/command"
 	"github.com/ringd/ringd/internal/format/resp"
-	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/request"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringd/ringd/internal/backup/objects"
-	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/feature/backup/objects"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/ring"
 )

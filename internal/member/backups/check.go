@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
 )
 
 var errNotAccepted = errors.New(`not removing old backups: a stored backup is missing or failed its check; to continue anyway, run "ringctl backup now --accept"`)

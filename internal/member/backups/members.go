@@ -10,8 +10,8 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/backup/backupfile"
-	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )

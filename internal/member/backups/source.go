@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/backup/vault"
-	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 	requestrecords "github.com/ringd/ringd/internal/request/records"
 	"github.com/ringd/ringd/replica"

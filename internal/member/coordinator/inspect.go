@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // Inspect reads a key from each owner, without merging the answers.

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/internal/liveness"
+	"github.com/ringd/ringd/quorum/liveness"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync"
 
+	"github.com/ringd/ringd/internal/feature/ordered"
 	"github.com/ringd/ringd/internal/monitor/metrics"
-	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"

@@ -9,10 +9,10 @@ import (
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/schedule"
-	"github.com/ringd/ringd/internal/txn"
-	"github.com/ringd/ringd/internal/txn/strict"
+	"github.com/ringd/ringd/internal/feature/txn/strict"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/txn"
 )
 
 // Transact carries out a transaction over strict keys.

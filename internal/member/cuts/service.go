@@ -10,8 +10,8 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/internal/feature/txn/hold"
 	grpcfront "github.com/ringd/ringd/internal/front/grpc"
-	"github.com/ringd/ringd/internal/txn/hold"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/base/sortkey"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
-	"github.com/ringd/ringd/sortkey"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/pebblestore"
 )

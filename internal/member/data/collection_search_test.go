@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/testing/nodetest"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/pebblestore"
 )
 
-// The scenario growing_collection in jepsen/alarms tests the alarm and "ringctl top" with real members.
+// The scenario growing_collection in tests/alarms tests the alarm and "ringctl top" with real members.
 
 func TestSearchFindsTheLargestCollections(t *testing.T) {
 	t.Parallel()

@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/internal/base/memory"
-	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/internal/testing/nodetest"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"

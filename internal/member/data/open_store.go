@@ -4,8 +4,8 @@ import (
 	"context"
 	"hash/crc32"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/internal/base/memory"
-	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage/pebblestore"
 )

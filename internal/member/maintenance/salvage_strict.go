@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/redis/store"
+	"github.com/ringd/ringd/internal/feature/redis/store"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
 )

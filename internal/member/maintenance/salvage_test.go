@@ -5,8 +5,8 @@ import (
 
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/admin"
-	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/txn"
 	"github.com/ringd/ringd/storage"
 )
 

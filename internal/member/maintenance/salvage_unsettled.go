@@ -6,8 +6,8 @@ import (
 
 	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/txn"
 )
 
 // unsettledKey is s.strictKey for a key that has a transaction's lock or commit record. If the store being

@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/datadir"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage/pebblestore"
 )

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/redis/store"
-	"github.com/ringd/ringd/internal/txn"
-	"github.com/ringd/ringd/internal/txn/strict"
+	"github.com/ringd/ringd/internal/feature/redis/store"
+	"github.com/ringd/ringd/internal/feature/txn/strict"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/txn"
 )
 
 // settleWithin is the timeout for resolving one batch of unfinished transactions. It is long enough

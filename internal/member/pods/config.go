@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster"
-	"github.com/ringd/ringd/internal/kube"
+	"github.com/ringd/ringd/internal/member/kube"
 	"github.com/ringd/ringd/internal/member/stopcheck"
 	"github.com/ringd/ringd/internal/member/stoppolicy"
 	"github.com/ringd/ringd/ring"

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/datadir"
-	"github.com/ringd/ringd/internal/kube"
+	"github.com/ringd/ringd/internal/member/kube"
 )
 
 // This file holds the startup rules for a member in a pod. See cluster/DESIGN.md for the reasons.

@@ -10,8 +10,8 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
-	"github.com/ringd/ringd/internal/kube"
 	"github.com/ringd/ringd/internal/member/elastic"
+	"github.com/ringd/ringd/internal/member/kube"
 	"github.com/ringd/ringd/internal/member/stoppolicy"
 )
 

@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/datadir"
-	"github.com/ringd/ringd/internal/kube"
+	"github.com/ringd/ringd/internal/member/kube"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/ring"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/kube"
+	"github.com/ringd/ringd/internal/member/kube"
 	"github.com/ringd/ringd/ring"
 )
 

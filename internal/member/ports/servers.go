@@ -23,13 +23,13 @@ import (
 	"github.com/ringd/ringd/internal/access/tlsport"
 	"github.com/ringd/ringd/internal/base/gate"
 	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/feature/topic"
 	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	httpfront "github.com/ringd/ringd/internal/front/http"
 	redisfront "github.com/ringd/ringd/internal/front/redis"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/request"
-	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/ring"
 )
 

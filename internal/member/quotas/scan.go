@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/yield"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/storage"
 )
 

@@ -11,12 +11,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/format/callresult"
 	"github.com/ringd/ringd/internal/testing/nodetest"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/simstore"

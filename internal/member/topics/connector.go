@@ -7,8 +7,8 @@ import (
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/feature/topic"
 	"github.com/ringd/ringd/internal/peer"
-	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// The tests in jepsen/alarms raise each alarm by its real cause. These are about the timing.
+// The tests in tests/alarms raise each alarm by its real cause. These are about the timing.
 
 var a, b, c = ring.MemberID{1}, ring.MemberID{2}, ring.MemberID{3}
 

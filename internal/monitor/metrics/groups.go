@@ -1,6 +1,6 @@
 package metrics
 
-import "github.com/ringd/ringd/internal/feed"
+import "github.com/ringd/ringd/internal/feature/feed"
 
 // groupFamilies returns the metrics for the consumer groups of change feeds.
 func groupFamilies() []*Family {

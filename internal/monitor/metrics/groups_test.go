@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/internal/feature/feed"
 	"github.com/ringd/ringd/internal/monitor/reading"
 )
 

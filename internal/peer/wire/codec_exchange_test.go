@@ -6,10 +6,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // genList returns up to three values from gen. An empty list is nil.

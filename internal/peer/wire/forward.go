@@ -5,10 +5,10 @@ import (
 	"math"
 	"time"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 func sizeOfForward(m replica.Forward) int { return traceBytes + writtenBytes(&m.Write) }

@@ -1,9 +1,9 @@
 package wire
 
 import (
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 func sizeOfExportLog(m replica.ExportLog) int { return cellBytes(m.Cell) + cellVectorsBytes(m.Told) }

@@ -3,9 +3,9 @@ package wire
 import (
 	"errors"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 func checkPrepare(m replica.Prepare) error { return checkBallot(m.Ballot) }

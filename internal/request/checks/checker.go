@@ -3,11 +3,11 @@ package checks
 import (
 	"context"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // Member is what a Checker needs of the member that it runs in.

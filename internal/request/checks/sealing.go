@@ -3,9 +3,9 @@ package checks
 import (
 	"strconv"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // Seal encodes a causal context for a client, in a form that is valid only for the key k.

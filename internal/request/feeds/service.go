@@ -8,7 +8,7 @@ import (
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/guard"
 	"github.com/ringd/ringd/internal/base/gate"
-	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/internal/feature/feed"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/keyio"
 	"github.com/ringd/ringd/replica"

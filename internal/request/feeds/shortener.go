@@ -4,7 +4,7 @@ import (
 	"context"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/internal/feature/feed"
 	"github.com/ringd/ringd/internal/format/position"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"

@@ -13,15 +13,15 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/access/guard"
 	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/memory"
-	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/internal/feature/feed"
 	"github.com/ringd/ringd/internal/request/checks"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
+	"github.com/ringd/ringd/replica/register"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
-	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/internal/feature/feed"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // EncodeKey returns the request_id that carries text as an idempotency key. It reports false if

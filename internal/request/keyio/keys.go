@@ -3,10 +3,10 @@ package keyio
 import (
 	"context"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // Member is what this package needs of the member that it runs in.

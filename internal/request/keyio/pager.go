@@ -9,12 +9,12 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
-	"github.com/ringd/ringd/internal/ordered"
+	"github.com/ringd/ringd/internal/feature/ordered"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // CRDTPager reads the stored parts of a CRDT, such as a set's elements, in order and page by page.

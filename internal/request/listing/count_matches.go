@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/feature/ordered"
 	"github.com/ringd/ringd/internal/format/term"
-	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
 )

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/access/pacing"
@@ -17,6 +16,7 @@ import (
 	"github.com/ringd/ringd/internal/request/workpool"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/ordered"
+	"github.com/ringd/ringd/internal/feature/ordered"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"

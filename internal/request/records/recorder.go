@@ -7,13 +7,13 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
-	"github.com/ringd/ringd/internal/redis/store"
+	"github.com/ringd/ringd/internal/feature/redis/store"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/quorum"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
+	"github.com/ringd/ringd/replica/register"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -5,7 +5,7 @@ import (
 	"iter"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/redis/store"
+	"github.com/ringd/ringd/internal/feature/redis/store"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/internal/request/keyio"
 	"github.com/ringd/ringd/internal/request/workpool"

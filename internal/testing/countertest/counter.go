@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // Name is the name of the counter. It has the increments 1 to 6, and its sum includes 1 to 3.

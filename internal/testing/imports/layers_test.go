@@ -20,26 +20,25 @@ var (
 	// core are the layers that store and replicate keys.
 	core       = []string{"base", "values", "format", "storage", "cluster", "machines", "access", "peer"}
 	serving    = slices.Concat(core, []string{"features", "request", "protocols"})
-	everything = slices.Concat(serving, []string{"callers", "monitor", "entity", "kube"})
+	everything = slices.Concat(serving, []string{"callers", "monitor", "entity"})
 )
 
 // layers is the layout that docs/design.md shows. It binds all code but tests.
 var layers = []layer{
 	{"base", []string{"internal/base/..."}, nil},
-	{"values", []string{"ring/...", "causal/...", "sortkey", "crdt/...", "replica/...", "register", "internal/clientseries", "internal/txn", "api/ringd/v1"}, nil},
-	{"format", []string{"internal/format/..."}, []string{"values"}},
+	{"values", []string{"ring/...", "replica/...", "api/ringd/v1"}, []string{"internal/base/sortkey"}},
+	{"format", []string{"internal/format/..."}, []string{"values", "internal/base/sortkey"}},
 	{"storage", []string{"storage/..."}, []string{"base", "values"}},
-	{"cluster", []string{"cluster/...", "internal/datadir"}, []string{"base", "values"}},
-	{"machines", []string{"vnode/...", "quorum", "internal/liveness", "handoff/..."}, []string{"base", "values", "format", "storage", "cluster/state"}},
+	{"cluster", []string{"cluster/..."}, []string{"base", "values"}},
+	{"machines", []string{"vnode/...", "quorum/...", "handoff/..."}, []string{"base", "values", "format", "storage", "cluster/state"}},
 	{"access", []string{"internal/access/..."}, []string{"base", "values", "cluster/account"}},
 	{"peer", []string{"internal/peer/..."}, []string{"base", "values", "access"}},
-	{"callers", []string{"client/...", "internal/load/...", "internal/bulk/...", "internal/backup/...", "cmd/ringctl/..."}, []string{"base", "values", "format", "internal/access/certs"}},
-	{"features", []string{"internal/ordered", "internal/readbatch", "internal/feed/...", "internal/topic", "internal/redis/...", "internal/txn/..."}, core},
+	{"callers", []string{"client/...", "internal/load/...", "internal/feature/bulk/...", "internal/feature/backup/...", "cmd/ringctl/..."}, []string{"base", "values", "format", "internal/access/certs"}},
+	{"features", []string{"internal/feature/ordered", "internal/feature/readbatch", "internal/feature/feed/...", "internal/feature/topic", "internal/feature/redis/...", "internal/feature/txn/..."}, core},
 	{"request", []string{"internal/request/..."}, slices.Concat(core, []string{"features"})},
-	{"protocols", []string{"internal/front/...", "internal/admin", "internal/site/..."}, slices.Concat(core, []string{"features", "request"})},
+	{"protocols", []string{"internal/front/...", "internal/admin", "internal/feature/site/..."}, slices.Concat(core, []string{"features", "request"})},
 	{"monitor", []string{"internal/monitor/..."}, serving},
-	{"entity", []string{"internal/entity"}, slices.Concat(serving, []string{"callers", "monitor"})},
-	{"kube", []string{"internal/kube"}, nil},
+	{"entity", []string{"internal/feature/entity"}, slices.Concat(serving, []string{"callers", "monitor"})},
 	{"wiring", []string{"internal/member/...", ".", "service", "daemon", "devcluster", "cmd/ringd/...", "examples/..."}, everything},
 	{"testing", []string{"internal/testing/...", "jepsen/...", "tests/..."}, slices.Concat(everything, []string{"wiring"})},
 }

@@ -97,44 +97,44 @@ var coreRows = []row{
 		outside: []string{consistent, xxhash},
 	},
 	{
-		folder: "causal/...", pure: true, std: pureBans,
+		folder: "replica/causal/...", pure: true, std: pureBans,
 		why:     "causal is pure values that every other package builds on: dots, vectors, siblings, contexts",
-		within:  []string{"causal/..."},
+		within:  []string{"replica/causal/..."},
 		outside: []string{xxhash},
 	},
 	{
-		folder: "sortkey", pure: true, std: pureBans,
+		folder: "internal/base/sortkey", pure: true, std: pureBans,
 		why: "sortkey joins byte strings so that they sort, and the packages that store data build on it",
 	},
 	{
-		folder: "crdt/...", pure: true, std: pureBans,
+		folder: "replica/crdt/...", pure: true, std: pureBans,
 		why:     "crdt is data types as pure values over causality, and knows neither placement nor storage",
-		within:  []string{"crdt/...", "causal/...", "sortkey"},
+		within:  []string{"replica/crdt/...", "replica/causal/...", "internal/base/sortkey"},
 		outside: []string{hyperloglog},
 	},
 	{
-		folder: "replica/...", pure: true, std: pureBans,
+		folder: "replica", pure: true, std: pureBans,
 		why:    "replica is the messages between coordinators, vnodes and transfers as values; it does not know their senders",
-		within: []string{"replica/...", "ring/...", "causal/...", "crdt/..."},
+		within: []string{"replica", "ring/...", "replica/causal/...", "replica/crdt/..."},
 	},
 	{
-		folder: "internal/clientseries", pure: true,
+		folder: "replica/clientseries", pure: true,
 		// A Pool is shared, and names its series at random. register uses none.
 		std:     slices.DeleteFunc(slices.Clone(pureBans), func(b ban) bool { return b.path == "sync" || b.path == "crypto/rand" }),
 		why:     "clientseries makes the request ids of series for members and the client, and register recognises them",
-		within:  []string{"causal"},
+		within:  []string{"replica/causal"},
 		outside: []string{xxhash},
 	},
 	{
-		folder: "register", pure: true, std: pureBans,
+		folder: "replica/register", pure: true, std: pureBans,
 		why:     "register decides how owners agree on a strict key: vnode stores what it decides, and the model explores it",
-		within:  []string{"ring", "causal", "replica", "internal/clientseries", "internal/txn"},
+		within:  []string{"ring", "replica/causal", "replica", "replica/clientseries", "replica/txn"},
 		outside: []string{xxhash},
 	},
 	{
-		folder: "internal/txn", pure: true, std: pureBans,
+		folder: "replica/txn", pure: true, std: pureBans,
 		why:    "txn decides how transactions commit, for every kind of key: the model and the simulation run it",
-		within: []string{"causal", "replica"},
+		within: []string{"replica/causal", "replica"},
 	},
 	{
 		folder:  "api/ringd/v1",
@@ -230,20 +230,20 @@ var coreRows = []row{
 	{
 		folder: "internal/format/term", pure: true, std: pureBans,
 		why:     "term derives the entries of indexes from values, in the same way for vnodes and for queries",
-		within:  []string{"causal", "replica", "sortkey", "internal/format/typo"},
+		within:  []string{"replica/causal", "replica", "internal/base/sortkey", "internal/format/typo"},
 		outside: []string{gjson},
 	},
 	{
 		folder:  "storage/...",
 		why:     "storage is bytes in, bytes out: only its callers know what the bytes mean",
-		within:  []string{"storage/...", "sortkey", "internal/base/gate", "internal/base/event"},
+		within:  []string{"storage/...", "internal/base/sortkey", "internal/base/gate", "internal/base/event"},
 		outside: []string{pebble, btree, xsys},
 		tests:   []string{"internal/testing/process"}, // benchmarks report CPU time
 	},
 	{
 		folder: "cluster", clock: true,
 		why:     "cluster agrees on members, ring and bucket types; it knows neither the data nor the client's protocol, and its transport is handed to it",
-		within:  []string{"cluster/gossipwire", "cluster/internal/boltfile", "cluster/state", "cluster/account", "ring/...", "replica", "internal/datadir", "internal/base/clock", "internal/base/durable", "internal/base/event", "internal/base/version"},
+		within:  []string{"cluster/gossipwire", "cluster/internal/boltfile", "cluster/state", "cluster/account", "ring/...", "replica", "cluster/datadir", "internal/base/clock", "internal/base/durable", "internal/base/event", "internal/base/version"},
 		outside: []string{memberlist, raft, raftBolt, bbolt, hclog},
 	},
 	{
@@ -251,7 +251,7 @@ var coreRows = []row{
 		why:    "boltfile checks bytes that bbolt can't be trusted with, so it does without bbolt",
 	},
 	{
-		folder:  "internal/datadir",
+		folder:  "cluster/datadir",
 		why:     "datadir moves a member's files, and reads of them only whether the member has left",
 		within:  []string{"cluster/state", "ring", "internal/base/durable"},
 		outside: []string{flock},
@@ -270,13 +270,13 @@ var coreRows = []row{
 	{
 		folder: "cluster/state", pure: true, std: pureBans,
 		why:    "state is what the members agree on, and how commands change it: raft, gossip and the disk belong to package cluster, and the simulation applies the same commands",
-		within: []string{"ring/...", "crdt", "replica", "cluster/account"},
+		within: []string{"ring/...", "replica/crdt", "replica", "cluster/account"},
 	},
 	{
 		folder: "vnode", pure: true, std: pureBans,
 		why: "vnode is a step machine that the simulator steps too: the world comes in as arguments, and it knows neither quorums nor peers",
 		within: []string{
-			"vnode/internal/readset", "vnode/internal/scan", "ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage", "vnode/batch", "vnode/cache",
+			"vnode/internal/readset", "vnode/internal/scan", "ring/...", "replica/causal/...", "replica/crdt/...", "replica", "replica/register", "storage", "vnode/batch", "vnode/cache",
 			"vnode/internal/view", "vnode/internal/records", "vnode/internal/history", "vnode/internal/indexes", "vnode/internal/changelog",
 			"vnode/internal/hints", "vnode/internal/keylog", "vnode/internal/tree", "vnode/internal/versions", "internal/format/jsonpatch", "internal/format/mergepatch", "internal/format/term",
 			"vnode/internal/memberindex",
@@ -300,14 +300,14 @@ var coreRows = []row{
 	{
 		folder: "vnode/executor", std: driverBans, clock: true,
 		why:     "the executor's driver runs vnode's step machine on goroutines over a storage engine, and nothing else",
-		within:  []string{"vnode", "vnode/batch", "vnode/cache", "ring/...", "causal/...", "crdt/...", "replica/...", "storage", "internal/base/clock"},
+		within:  []string{"vnode", "vnode/batch", "vnode/cache", "ring/...", "replica/causal/...", "replica/crdt/...", "replica", "storage", "internal/base/clock"},
 		tests:   []string{"storage/simstore", "storage/pebblestore", pebble},
 		outside: []string{"golang.org/x/sync"},
 	},
 	{
 		folder: "vnode/internal/view", pure: true, std: pureBans,
 		why:    "the view is the agreed state and the time as plain values: it reads no record",
-		within: []string{"ring", "causal", "crdt", "replica", "sortkey"},
+		within: []string{"ring", "replica/causal", "replica/crdt", "replica", "internal/base/sortkey"},
 		tests:  []string{"vnode/internal/parttest"},
 	},
 	{
@@ -319,26 +319,26 @@ var coreRows = []row{
 	{
 		folder: "vnode/internal/records", pure: true, std: pureBans,
 		why:    "records reads and writes one partition: it knows nothing that is derived from objects",
-		within: []string{"vnode/internal/readset", "ring", "causal", "replica", "storage", "vnode/batch"},
+		within: []string{"vnode/internal/readset", "ring", "replica/causal", "replica", "storage", "vnode/batch"},
 		tests:  []string{"vnode/internal/parttest"},
 	},
 	{
 		folder: "vnode/internal/history", pure: true, std: pureBans,
 		why:    "the history is below the other parts of a vnode: it returns a loss instead of telling them",
-		within: []string{"ring", "causal", "replica", "vnode/internal/records", "vnode/internal/view"},
+		within: []string{"ring", "replica/causal", "replica", "vnode/internal/records", "vnode/internal/view"},
 		tests:  []string{"vnode/internal/parttest"},
 	},
 	{
 		folder: "vnode/internal/memberindex", pure: true, std: pureBans,
 		why:    "the member-wide indexes are read and swept outside the executors, so they know no vnode",
-		within: []string{"causal", "replica", "ring", "sortkey", "storage", "vnode/internal/records"},
+		within: []string{"replica/causal", "replica", "ring", "internal/base/sortkey", "storage", "vnode/internal/records"},
 		tests:  []string{"storage/simstore"},
 	},
 	{
 		folder: "vnode/internal/scan", pure: true, std: pureBans,
 		why: "scan reads pages of records, and knows neither slots nor the executor",
 		within: []string{
-			"causal", "crdt", "replica", "ring", "storage", "internal/format/scanpage", "internal/format/term",
+			"replica/causal", "replica/crdt", "replica", "ring", "storage", "internal/format/scanpage", "internal/format/term",
 			"vnode/internal/indexes", "vnode/internal/memberindex", "vnode/internal/records", "vnode/internal/view",
 		},
 		outside: []string{xxhash},
@@ -346,19 +346,19 @@ var coreRows = []row{
 	{
 		folder: "vnode/internal/indexes", pure: true, std: pureBans,
 		why:    "secondary indexes follow from objects and bucket types alone",
-		within: []string{"causal", "replica", "sortkey", "storage", "internal/format/term", "vnode/internal/memberindex", "vnode/internal/records", "vnode/internal/view"},
+		within: []string{"replica/causal", "replica", "internal/base/sortkey", "storage", "internal/format/term", "vnode/internal/memberindex", "vnode/internal/records", "vnode/internal/view"},
 		tests:  []string{"vnode/internal/parttest"},
 	},
 	{
 		folder: "vnode/internal/changelog", pure: true, std: pureBans,
 		why:    "change logs take their dots from the history, and know no other part of a vnode",
-		within: []string{"causal", "replica", "sortkey", "storage", "vnode/internal/records", "vnode/internal/view", "vnode/internal/history"},
+		within: []string{"replica/causal", "replica", "internal/base/sortkey", "storage", "vnode/internal/records", "vnode/internal/view", "vnode/internal/history"},
 		tests:  []string{"vnode/internal/parttest"},
 	},
 	{
 		folder: "vnode/internal/hints", pure: true, std: pureBans,
 		why:    "hints lie apart from a vnode's objects, and of its other parts they know only the history",
-		within: []string{"ring", "causal", "replica", "storage", "vnode/internal/records", "vnode/internal/view", "vnode/internal/history"},
+		within: []string{"ring", "replica/causal", "replica", "storage", "vnode/internal/records", "vnode/internal/view", "vnode/internal/history"},
 		tests:  []string{"vnode/internal/parttest"},
 	},
 	{
@@ -369,44 +369,44 @@ var coreRows = []row{
 	{
 		folder: "vnode/internal/tree", pure: true, std: pureBans,
 		why:     "hash trees only read the history: they return a loss, and the vnode decides what it forgets",
-		within:  []string{"ring", "causal", "replica", "storage", "vnode/internal/keylog", "vnode/internal/records", "vnode/internal/view", "vnode/internal/history"},
+		within:  []string{"ring", "replica/causal", "replica", "storage", "vnode/internal/keylog", "vnode/internal/records", "vnode/internal/view", "vnode/internal/history"},
 		outside: []string{xxhash},
 		tests:   []string{"vnode/internal/parttest"},
 	},
 	{
 		folder: "vnode/internal/parttest",
 		why:    "parttest lets the tests of a vnode's parts run without an executor, so it must not import one",
-		within: []string{"vnode/internal/readset", "ring", "causal", "replica", "storage", "storage/simstore", "vnode/batch", "vnode/internal/records", "vnode/internal/view", "vnode/internal/history"},
+		within: []string{"vnode/internal/readset", "ring", "replica/causal", "replica", "storage", "storage/simstore", "vnode/batch", "vnode/internal/records", "vnode/internal/view", "vnode/internal/history"},
 	},
 	{
 		folder: "vnode/internal/versions", pure: true, std: pureBans,
 		why:     "the tables of versions follow from records and batches alone, so that no decision of a vnode can leave them behind",
-		within:  []string{"vnode/internal/readset", "causal", "storage"},
+		within:  []string{"vnode/internal/readset", "replica/causal", "storage"},
 		outside: []string{xxhash},
 		tests:   []string{"storage/simstore", "storage/pebblestore", "internal/testing/process"}, // the last two for a benchmark
 	},
 	{
 		folder: "quorum", pure: true, std: pureBans,
 		why:     "quorum is the step machines of one request: it takes owners and limits from the agreed state, and reaches vnodes by messages only, local ones too",
-		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "cluster/state", "internal/liveness", "internal/format/scanpage"},
+		within:  []string{"ring/...", "replica/causal/...", "replica/crdt/...", "replica", "replica/register", "cluster/state", "quorum/liveness", "internal/format/scanpage"},
 		outside: []string{xxhash},
 		tests:   []string{datadriven, "internal/testing/countertest"},
 	},
 	{
-		folder: "internal/liveness", pure: true, std: pureBans,
+		folder: "quorum/liveness", pure: true, std: pureBans,
 		why:    "liveness decides whether an owner is slow or has failed, for members and for the simulation",
 		within: []string{"ring", "replica"},
 	},
 	{
 		folder: "handoff", pure: true, std: pureBans,
 		why:    "handoff decides what moves and when, as a step machine: plans and messages are values",
-		within: []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register"},
+		within: []string{"ring/...", "replica/causal/...", "replica/crdt/...", "replica", "replica/register"},
 		tests:  []string{"internal/testing/vnodetest", "vnode", "storage", "storage/simstore", "quorum"},
 	},
 	{
 		folder: "handoff/upkeep", pure: true, std: pureBans,
 		why:    "upkeep decides what a member does beside its requests: the simulator steps the very machine that members run",
-		within: []string{"ring/...", "causal/...", "crdt/...", "replica/...", "handoff", "vnode", "cluster/state"},
+		within: []string{"ring/...", "replica/causal/...", "replica/crdt/...", "replica", "handoff", "vnode", "cluster/state"},
 		tests:  []string{"internal/testing/countertest"},
 	},
 	{
@@ -460,13 +460,13 @@ var coreRows = []row{
 	{
 		folder: "internal/peer/...", clock: true,
 		why:     "peer carries messages between members and does not look into what they do to data",
-		within:  []string{"internal/peer/...", "internal/access/certs", "ring/...", "causal/...", "crdt/...", "replica/...", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/base/event", "internal/base/version"},
+		within:  []string{"internal/peer/...", "internal/access/certs", "ring/...", "replica/causal/...", "replica/crdt/...", "replica", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/base/event", "internal/base/version"},
 		outside: []string{grpc, protobuf},
 	},
 	{
 		folder: "internal/peer/wire", pure: true, std: pureBans,
 		why:     "wire only encodes messages, so that the simulation and the lines between sites can use it without the transport",
-		within:  []string{"internal/peer/peerpb", "ring", "causal", "crdt", "replica"},
+		within:  []string{"internal/peer/peerpb", "ring", "replica/causal", "replica/crdt", "replica"},
 		outside: []string{protobuf},
 	},
 	{

@@ -5,6 +5,18 @@ import "slices"
 // testingRows are the rows of the layer that finds faults.
 var testingRows = []row{
 	{
+		folder:  "internal/testing/clockshift",
+		why:     "jepsen uses clockshift, and must not share the code that it judges",
+		outside: []string{xsys},
+		tests:   []string{"api/ringd/v1", "client", protobuf},
+	},
+	{
+		folder:  "internal/testing/faultfs",
+		why:     "jepsen uses faultfs, and must not share the code that it judges",
+		outside: []string{goFuse, xsys},
+		tests:   []string{"api/ringd/v1"},
+	},
+	{
 		folder: "internal/testing/clustertest",
 		why:    "clustertest starts members as any program does",
 		within: []string{"devcluster", "internal/testing/wait"},
@@ -35,7 +47,7 @@ var testingRows = []row{
 	{
 		folder: "internal/testing/countertest",
 		why:    "countertest makes up answers of vnodes, for the tests of the machines that read them",
-		within: []string{"causal", "crdt", "replica"},
+		within: []string{"replica/causal", "replica/crdt", "replica"},
 	},
 	{
 		folder: "internal/testing/vnodetest", pure: true, std: pureBans,
@@ -50,8 +62,8 @@ var testingRows = []row{
 	{
 		folder: "internal/testing/model/...", pure: true, std: pureBans,
 		why:    "the models explore the product's pure decisions, and need neither a store nor a driver",
-		within: []string{"causal", "handoff"},
-		tests:  []string{"internal/testing/model/explore", "internal/format/mailbox", "replica", "ring", "register", "vnode", "quorum", "cluster/state", "internal/redis/command", "internal/redis/keyset", "internal/redis/paged", "internal/txn", "internal/txn/strict"},
+		within: []string{"replica/causal", "handoff"},
+		tests:  []string{"internal/testing/model/explore", "internal/format/mailbox", "replica", "ring", "replica/register", "vnode", "quorum", "cluster/state", "internal/feature/redis/command", "internal/feature/redis/keyset", "internal/feature/redis/paged", "replica/txn", "internal/feature/txn/strict"},
 	},
 	{
 		folder: "internal/testing/nodetest",
@@ -96,9 +108,9 @@ var testingRows = []row{
 		folder: "internal/testing/sim/...", pure: true, std: pureBans,
 		why: "the simulator steps the machines in one thread, so that a seed gives the same history every time",
 		within: []string{
-			"internal/testing/vnodetest", "internal/testing/sim/...", "internal/feed/wake", "internal/site/pass", "ring/...", "causal/...", "crdt/...", "replica/...",
-			"register", "vnode", "vnode/batch", "quorum", "internal/liveness", "handoff/...", "storage/...", "cluster/state", "internal/ordered", "internal/format/term",
-			"internal/site/home", "internal/site/mirror/...", "internal/txn", "internal/txn/queue", "internal/txn/strict",
+			"internal/testing/vnodetest", "internal/testing/sim/...", "internal/feature/feed/wake", "internal/feature/site/pass", "ring/...", "replica/causal/...", "replica/crdt/...", "replica",
+			"replica/register", "vnode", "vnode/batch", "quorum", "quorum/liveness", "handoff/...", "storage/...", "cluster/state", "internal/feature/ordered", "internal/format/term",
+			"internal/feature/site/home", "internal/feature/site/mirror/...", "replica/txn", "internal/feature/txn/queue", "internal/feature/txn/strict",
 			"internal/peer/wire",
 		},
 		outside: []string{xxhash, porcupine},
@@ -109,7 +121,7 @@ var testingRows = []row{
 		std: slices.DeleteFunc(slices.Clone(pureBans), func(b ban) bool { return b.path == "context" }),
 		why: "blocking runs mirrors and transactions as coroutines of the simulator: their calls take contexts, which only the simulator ends",
 		within: []string{
-			"internal/site/mirror/...", "internal/site/pass", "internal/feed", "internal/base/clock", "ring", "causal", "replica", "quorum", "cluster/state",
+			"internal/feature/site/mirror/...", "internal/feature/site/pass", "internal/feature/feed", "internal/base/clock", "ring", "replica/causal", "replica", "quorum", "cluster/state",
 		},
 	},
 	{
@@ -119,24 +131,24 @@ var testingRows = []row{
 	{
 		folder: "jepsen/...",
 		why:    "jepsen judges ringd from outside: it must not share the code that it judges",
-		within: []string{"jepsen/...", "client/...", "api/ringd/v1", "internal/testing/plants", "internal/testing/process"},
+		within: []string{"jepsen/...", "client/...", "api/ringd/v1", "internal/testing/clockshift", "internal/testing/faultfs", "internal/testing/plants", "internal/testing/process"},
 		// These libraries reach members and hosts, or check histories.
 		outside: []string{grpc, protobuf, cobra, pflag, goFuse, porcupine, xsys},
 	},
 	{
-		folder: "jepsen/alarms/faultymember",
+		folder: "tests/alarms/faultymember",
 		why:    "faultymember is the program under test for the alarms of services: it is judged, and judges nothing",
 		within: []string{"service", "daemon"},
 	},
 	{
-		folder: "jepsen/backups",
+		folder: "tests/backups",
 		why:    "backups judges by what ringctl lists and restores, and shares no code with the backups",
-		tests:  []string{"jepsen/internal/clockshift", "internal/testing/process", "internal/testing/seaweed", "internal/format/resp", "client", "api/ringd/v1"},
+		tests:  []string{"internal/testing/clockshift", "internal/testing/process", "internal/testing/seaweed", "internal/format/resp", "client", "api/ringd/v1"},
 	},
 	{
 		folder:  "jepsen/diskfaults/ingestion",
 		why:     "ingestion interrupts a write in a stopped member's store, and judges nothing",
-		within:  []string{"cluster", "internal/datadir", "storage", "storage/pebblestore"},
+		within:  []string{"cluster", "cluster/datadir", "storage", "storage/pebblestore"},
 		outside: []string{pebble},
 	},
 	{
@@ -145,18 +157,18 @@ var testingRows = []row{
 		outside: []string{pebble},
 	},
 	{
-		folder: "jepsen/everything",
+		folder: "tests/everything",
 		why:    "everything uses ringd as programs do, and judges it from outside",
-		tests:  []string{"jepsen/everything/aging", "jepsen/internal/clockshift", "internal/testing/process", "internal/testing/released", "internal/format/position", "internal/format/resp", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf},
+		tests:  []string{"tests/everything/aging", "internal/testing/clockshift", "internal/testing/process", "internal/testing/released", "internal/format/position", "internal/format/resp", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf},
 	},
 	{
-		folder: "jepsen/everything/aging",
+		folder: "tests/everything/aging",
 		why:    "aging writes a history into the files of stopped members, and judges nothing",
-		within: []string{"causal", "cluster", "cluster/state", "internal/datadir", "replica", "ring", "storage", "storage/pebblestore"},
+		within: []string{"replica/causal", "cluster", "cluster/state", "cluster/datadir", "replica", "ring", "storage", "storage/pebblestore"},
 	},
 	{
-		folder: "jepsen/everything/shop",
-		why:    "shop is the program under test in jepsen/everything: it is judged, and judges nothing",
+		folder: "tests/everything/shop",
+		why:    "shop is the program under test in tests/everything: it is judged, and judges nothing",
 		within: []string{".", "service", "daemon"},
 	},
 	{
@@ -166,7 +178,7 @@ var testingRows = []row{
 	{
 		folder:  "jepsen/onewriter",
 		why:     "onewriter uses ringd through its public interfaces only, and judges it from outside",
-		within:  []string{"jepsen/onewriter/...", "jepsen/internal/cluster", "jepsen/internal/faultfs", "jepsen/internal/hosts", "jepsen/internal/liveness", "jepsen/internal/slowlink", "client", "api/ringd/v1"},
+		within:  []string{"jepsen/onewriter/...", "jepsen/internal/cluster", "internal/testing/faultfs", "jepsen/internal/hosts", "jepsen/internal/liveness", "jepsen/internal/slowlink", "client", "api/ringd/v1"},
 		outside: []string{grpc, protobuf},
 		tests:   []string{"devcluster"},
 	},

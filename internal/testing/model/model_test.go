@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 var deep = flag.Int("model.depth", 10, "how many steps to explore; 0 means no limit")

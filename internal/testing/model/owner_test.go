@@ -3,8 +3,8 @@ package model_test
 import (
 	"slices"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // seenAt returns the vector with which owner i filters incoming objects.

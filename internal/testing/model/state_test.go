@@ -3,7 +3,7 @@ package model_test
 import (
 	"slices"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 const owners = 3

@@ -3,7 +3,7 @@ package model_test
 import (
 	"fmt"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // step is one thing that may happen.

@@ -176,7 +176,7 @@ var callers = []Plant{
 		Name:    "own-write-covers-earlier-ones",
 		Mistake: "a client's own write in a context also covers all earlier writes of the same coordinator, which the client may not have seen",
 		Edits: []Edit{{
-			File: "causal/own.go",
+			File: "replica/causal/own.go",
 			Old:  "{ return c.Own.Get(d.Actor) == d.Counter }",
 			New:  "{ return c.Own.Covers(d) }",
 		}},

@@ -24,7 +24,7 @@ var causality = []Plant{
 		Source:  "the shopping cart in DeCandia et al., Dynamo, SOSP 2007, section 4.4: deleted items can resurface",
 		Edits: []Edit{
 			{
-				File: "causal/merge.go",
+				File: "replica/causal/merge.go",
 				Old: `		case y == nil && b.Context.Covers(x.Dot):
 			lostA++
 `,
@@ -32,14 +32,14 @@ var causality = []Plant{
 `,
 			},
 			{
-				File: "causal/merge.go",
+				File: "replica/causal/merge.go",
 				Old: `		case x == nil && a.Context.Covers(y.Dot):
 			lostB++
 			replaced(y)
 `,
 			},
 			{
-				File: "causal/merge.go",
+				File: "replica/causal/merge.go",
 				Old: `		case y == nil && b.Context.Covers(x.Dot), x == nil && a.Context.Covers(y.Dot):
 `,
 			},
@@ -50,7 +50,7 @@ var causality = []Plant{
 		Name:    "context-of-another-key",
 		Mistake: "a context that was read from one key is taken for another, where it covers writes that its client never saw",
 		Edits: []Edit{{
-			File: "causal/context.go",
+			File: "replica/causal/context.go",
 			Old:  "if !hmac.Equal(k.appendMAC(space[:0], bucketType, bucket, key, body), tag) {",
 			New:  "if _ = space; len(tag) == 0 {",
 		}},
@@ -60,7 +60,7 @@ var causality = []Plant{
 		Name:    "context-of-a-put-covers-what-was-not-read",
 		Mistake: "a put returns a context that covers all siblings, so the client's next put replaces siblings that it never read",
 		Edits: []Edit{{
-			File: "causal/context.go",
+			File: "replica/causal/context.go",
 			Old:  "	if !slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return !s.Tombstone && !mine(s) && !c.Covers(s.Dot) }) {\n",
 			New:  "	if slices.ContainsFunc(o.Siblings, mine) {\n",
 		}},
@@ -96,7 +96,7 @@ var causality = []Plant{
 			Old:  "Time: stamp, Request: w.Request, Expiry: w.Expiry, Once: w.Once,",
 			New:  "Time: stamp, Expiry: w.Expiry,",
 		}, {
-			File: "causal/fold.go",
+			File: "replica/causal/fold.go",
 			Old:  "shown = withoutEqual(distinct(shown))",
 			New:  "shown = distinct(shown)",
 		}},

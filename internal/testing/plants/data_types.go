@@ -11,8 +11,8 @@ var dataTypes = []Plant{
 			New:  "\t\tattempt := u.options.Request\n\t\tattempt[len(attempt)-1] = byte(clock.Now().UnixNano())\n\t\tpart = crdt.Record(attempt)\n",
 		}, {
 			File: "internal/request/update.go",
-			Old:  "\t\"github.com/ringd/ringd/crdt\"\n",
-			New:  "\t\"github.com/ringd/ringd/crdt\"\n\t\"github.com/ringd/ringd/internal/base/clock\"\n",
+			Old:  "\t\"github.com/ringd/ringd/replica/crdt\"\n",
+			New:  "\t\"github.com/ringd/ringd/replica/crdt\"\n\t\"github.com/ringd/ringd/internal/base/clock\"\n",
 		}},
 		Tested: &Tested{Package: "./internal/front/grpc", Test: "TestWritesOfChanges"},
 	},
@@ -20,17 +20,17 @@ var dataTypes = []Plant{
 		Name:    "increments-beside-each-other-are-lost",
 		Mistake: "an increment builds on one sibling of the counter but replaces all of them, so concurrent increments are lost",
 		Edits: []Edit{{
-			File: "crdt/apply.go",
+			File: "replica/crdt/apply.go",
 			Old:  "\treturn s.Add(d, delta)",
 			New:  "\ts, _ = SumOf(o.Siblings[:min(len(o.Siblings), 1)])\n\treturn s.Add(d, delta)",
 		}},
-		Tested: &Tested{Package: "./crdt", Test: "TestCounter"},
+		Tested: &Tested{Package: "./replica/crdt", Test: "TestCounter"},
 	},
 	{
 		Name:    "records-summed-up-twice",
 		Mistake: "counter records that are already in the sum, but not yet removed, are added again",
 		Edits: []Edit{{
-			File: "crdt/folding.go",
+			File: "replica/crdt/folding.go",
 			Old:  "if !isAdded && r.requestTime <= f.closed {",
 			New:  "if r.requestTime <= f.closed {",
 		}},

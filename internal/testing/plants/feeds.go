@@ -65,7 +65,7 @@ var feeds = []Plant{
 		Name:    "feed-sleeps-after-a-long-pass",
 		Mistake: "a reader sleeps when a pass of several pages ends, although the source has changed since the pass began",
 		Edits: []Edit{{
-			File: "internal/feed/wake/follower.go",
+			File: "internal/feature/feed/wake/follower.go",
 			Old:  "wasInPass := g.isInPass",
 			New:  "wasInPass := false",
 		}},
@@ -75,7 +75,7 @@ var feeds = []Plant{
 		Name:    "feed-wakes-only-for-later-changes",
 		Mistake: "a source does not mark a subject that is new to it, so a change just before the request wakes nobody",
 		Edits: []Edit{{
-			File: "internal/feed/wake/board.go",
+			File: "internal/feature/feed/wake/board.go",
 			Old:  "b.mark(a, s, replica.AnyPartition)",
 			New:  "",
 		}},

@@ -1,13 +1,13 @@
 package plants
 
 // The plants in this file break exactly-once delivery: a request takes effect once, however often it is tried, and
-// its id is kept until no more attempts can arrive (causal/DESIGN.md).
+// its id is kept until no more attempts can arrive (replica/causal/DESIGN.md).
 var once = []Plant{
 	{
 		Name:    "two-attempts-of-an-increment-add-up",
 		Mistake: "an increment that two members carried out counts twice, because the siblings of its record are added up",
 		Edits: []Edit{{
-			File: "crdt/records.go",
+			File: "replica/crdt/records.go",
 			Old: `	for _, s := range siblings {
 		if !s.Tombstone {
 			return DecodeDelta(s.Value)
@@ -29,7 +29,7 @@ var once = []Plant{
 `,
 		}},
 		Simulated: &Simulated{Violations: []string{counted}},
-		Tested:    &Tested{Package: "./crdt", Test: "TestRecordsCountOnce"},
+		Tested:    &Tested{Package: "./replica/crdt", Test: "TestRecordsCountOnce"},
 	},
 	{
 		Name:    "expired-requests-are-taken",
@@ -79,11 +79,11 @@ var once = []Plant{
 		Name:    "spent-requests-are-not-remembered",
 		Mistake: "a request id is forgotten when its value is replaced, so a late retry writes the value again",
 		Edits: []Edit{{
-			File: "causal/object.go",
+			File: "replica/causal/object.go",
 			Old:  "				out.Spent = spend(slices.Clone(out.Spent), old)\n			}\n			continue\n",
 			New:  "				_ = old\n			}\n			continue\n",
 		}},
-		Tested: &Tested{Package: "./causal", Test: "TestRequestsHaveTheirEffectOnce"},
+		Tested: &Tested{Package: "./replica/causal", Test: "TestRequestsHaveTheirEffectOnce"},
 	},
 	{
 		Name:    "forward-goes-to-a-second-owner",
@@ -99,7 +99,7 @@ var once = []Plant{
 		Name:    "first-attempt-outlives-a-resent-one",
 		Mistake: "a spent request id voids only attempts that are marked as exactly-once, so the first attempt of a resent write comes back",
 		Edits: []Edit{{
-			File: "causal/once.go",
+			File: "replica/causal/once.go",
 			Old:  "return o.IsSpent(s.Request) }",
 			New:  "return s.Once && o.IsSpent(s.Request) }",
 		}},

@@ -108,20 +108,20 @@ func TestStalePlantIsRefused(t *testing.T) {
 			t.Errorf("source %q: %v", source, err)
 		}
 	}
-	built := list(t, map[string]bool{"causal": true})
+	built := list(t, map[string]bool{"replica/causal": true})
 	dir := t.TempDir()
 	root, err := filepath.Abs(moduleRoot)
 	if err != nil {
 		t.Fatal(err)
 	}
 	p = plants.Plant{Name: "broken", Edits: []plants.Edit{{
-		File: "causal/object.go", Old: "placed := false", New: "placed, unused := false, 1",
+		File: "replica/causal/object.go", Old: "placed := false", New: "placed, unused := false, 1",
 	}}}
 	overlay, err := p.Overlay(root, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := built.check(module+"causal", overlaid(t, overlay)); err == nil || !strings.Contains(err.Error(), "declared and not used: unused") {
+	if err := built.check(module+"replica/causal", overlaid(t, overlay)); err == nil || !strings.Contains(err.Error(), "declared and not used: unused") {
 		t.Errorf("a plant that does not compile: %v", err)
 	}
 }

@@ -42,7 +42,7 @@ var ranges = []Plant{
 		Name:    "range-stays-in-its-first-collection",
 		Mistake: "a range that begins in a collection reads only that partition, although it ends in another collection",
 		Edits: []Edit{{
-			File: "internal/ordered/query.go",
+			File: "internal/feature/ordered/query.go",
 			Old:  ".Intersect(q.Keys) == q.Keys",
 			New:  ".Contains(q.Keys.From)",
 		}},

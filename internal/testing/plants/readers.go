@@ -7,7 +7,7 @@ var readers = []Plant{
 		Name:    "covers-siblings-older-than-own-write",
 		Mistake: "the context that a write returns is judged by Dots, which covers more than the client has seen, so the client's next write overwrites other clients' values",
 		Edits: []Edit{{
-			File: "causal/context.go",
+			File: "replica/causal/context.go",
 			Old:  `!mine(s) && !c.Covers(s.Dot)`,
 			New:  `!mine(s) && !c.Dots().Covers(s.Dot)`,
 		}},

@@ -7,7 +7,7 @@ var redis = []Plant{
 		Name:    "locked-key-gives-up-its-pages",
 		Mistake: "a runner rewrites the pages of a Redis key that a transaction has just locked, which then commits a root whose pages are collected",
 		Edits: []Edit{{
-			File: "internal/redis/keyset/pages.go",
+			File: "internal/feature/redis/keyset/pages.go",
 			Old:  " && g.holderOf(e.Name) == nil {",
 			New:  " {",
 		}},
@@ -17,7 +17,7 @@ var redis = []Plant{
 		Name:    "pages-of-a-transaction-are-collected",
 		Mistake: "the collector deletes the pages that a transaction has stored and not yet staged, so a renamed Redis key can't be read",
 		Edits: []Edit{{
-			File: "internal/redis/keyset/page_usage.go",
+			File: "internal/feature/redis/keyset/page_usage.go",
 			Old:  "isNamed || u.IsUndecided(id)",
 			New:  "isNamed",
 		}},
@@ -27,7 +27,7 @@ var redis = []Plant{
 		Name:    "page-is-read-from-its-beginning",
 		Mistake: "a Redis list or stream forgets that the first elements of a page were removed, so a queue repeats some jobs and loses others",
 		Edits: []Edit{{
-			File: "internal/redis/paged/seq.go",
+			File: "internal/feature/redis/paged/seq.go",
 			Old:  "find(p.span.from + offset)",
 			New:  "find(offset)",
 		}},
@@ -36,10 +36,10 @@ var redis = []Plant{
 		Name:    "runner-wakes-nobody",
 		Mistake: "a runner does not tell that a Redis key was filled, so each blocked pop waits until it looks by itself",
 		Edits: []Edit{{
-			File: "internal/redis/store/runner.go",
+			File: "internal/feature/redis/store/runner.go",
 			Old:  "r.afterWaking(err, func() {",
 			New:  "r.loop.do(func() {",
 		}},
-		Tested: &Tested{"./internal/redis/store", "TestEveryWayToFillAKeyWakes"},
+		Tested: &Tested{"./internal/feature/redis/store", "TestEveryWayToFillAKeyWakes"},
 	},
 }

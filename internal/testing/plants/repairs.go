@@ -66,7 +66,7 @@ var repairs = []Plant{
 		// to have seen, the vnode was told in the same comparisons.
 		Edits: []Edit{
 			{
-				File: "causal/receive.go",
+				File: "replica/causal/receive.go",
 				Old:  "return !o.MustBeKept() && seen.Dominates(o.ToForget())",
 				New:  "return !o.Live()",
 			},

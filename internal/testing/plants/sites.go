@@ -6,7 +6,7 @@ var (
 	backAtSite = []string{"and that is back", "the sites differ"}
 )
 
-// sites has plants for the rules of internal/site/DESIGN.md.
+// sites has plants for the rules of internal/feature/site/DESIGN.md.
 var sites = []Plant{
 	{
 		Name:    "site-dot-covers-earlier-dots",
@@ -22,7 +22,7 @@ var sites = []Plant{
 		Name:    "site-goal-is-taken-last",
 		Mistake: "rule 2: the goal of a comparing pass is what the source knows at its last page",
 		Edits: []Edit{{
-			File: "internal/site/pass/compare.go",
+			File: "internal/feature/site/pass/compare.go",
 			Old:  "if c.sourceIncarnation == 0 {",
 			New:  "if true {",
 		}},
@@ -66,7 +66,7 @@ var sites = []Plant{
 		Name:    "site-page-vouches-for-nothing",
 		Mistake: "rule 6: a page does not say what its source knows, so a site that was away keeps deleted values",
 		Edits: []Edit{{
-			File: "internal/site/pass/follow.go",
+			File: "internal/feature/site/pass/follow.go",
 			Old:  "Known: a.Known, ",
 			New:  "",
 		}},
@@ -76,18 +76,18 @@ var sites = []Plant{
 		Name:    "site-page-has-a-later-vector",
 		Mistake: "rule 7: a page is sent with what its source knows by then",
 		Edits: []Edit{{
-			File: "internal/site/pass/follow.go",
+			File: "internal/feature/site/pass/follow.go",
 			Old: `	incarnation uint64
 `,
 			New: `	incarnation uint64
 	latest replica.CellVectors
 `,
 		}, {
-			File: "internal/site/pass/follow.go",
+			File: "internal/feature/site/pass/follow.go",
 			Old:  "f.last, f.lacksLog = ",
 			New:  "f.latest, f.last, f.lacksLog = a.Known, ",
 		}, {
-			File: "internal/site/pass/follow.go",
+			File: "internal/feature/site/pass/follow.go",
 			Old:  "Known: a.Known, ",
 			New:  "Known: a.Known.Join(f.latest), ",
 		}},
@@ -97,11 +97,11 @@ var sites = []Plant{
 		Name:    "site-compares-only-for-a-short-log",
 		Mistake: "rule 8: comparing passes don't recur",
 		Edits: []Edit{{
-			File: "internal/site/pass/follow.go",
+			File: "internal/feature/site/pass/follow.go",
 			Old:  "(f.lacksLog || !f.s.now.Before(f.compareAt))",
 			New:  "f.lacksLog",
 		}},
-		Tested: &Tested{Package: "./internal/site/pass", Test: "TestComparisonsRecur"},
+		Tested: &Tested{Package: "./internal/feature/site/pass", Test: "TestComparisonsRecur"},
 	},
 	{
 		Name:    "site-keeps-imports-after-a-loss",
@@ -125,7 +125,7 @@ var sites = []Plant{
 			Old:  "(m replica.AdoptGoal) error {\n\tc, err := p.openCell(m.Cell, m.Life)",
 			New:  "(m replica.AdoptGoal) error {\n\tc, err := p.openCell(m.Cell, 0)",
 		}, {
-			File: "internal/site/pass/compare.go",
+			File: "internal/feature/site/pass/compare.go",
 			Old:  "= c.readerIncarnation, ",
 			New:  "= 0, ",
 		}},
@@ -135,15 +135,15 @@ var sites = []Plant{
 		Name:    "site-pass-outlives-its-source",
 		Mistake: "rule 11: a pass goes on at a source that has lost its data, or at another owner",
 		Edits: []Edit{{
-			File: "internal/site/pass/compare.go",
+			File: "internal/feature/site/pass/compare.go",
 			Old:  "Life:       c.sourceIncarnation,",
 			New:  "",
 		}, {
-			File: "internal/site/pass/copy.go",
+			File: "internal/feature/site/pass/copy.go",
 			Old:  "Life:     c.sourceIncarnation,",
 			New:  "",
 		}},
-		Tested: &Tested{Package: "./internal/site/pass", Test: "TestSourceIsEmptiedDuringACopy"},
+		Tested: &Tested{Package: "./internal/feature/site/pass", Test: "TestSourceIsEmptiedDuringACopy"},
 	},
 	{
 		Name:    "site-forgets-a-removed-counter",
@@ -159,11 +159,11 @@ var sites = []Plant{
 		Name:    "site-sum-replaces-what-it-lacks",
 		Mistake: "of two sums of a counter the later one wins, and with it go the increments that only the other site had folded",
 		Edits: []Edit{{
-			File: "crdt/shares.go",
+			File: "replica/crdt/shares.go",
 			Old:  "if all.of(anyActor).added.upTo != other.of(anyActor).added.upTo {",
 			New:  "if all.upTo() != other.upTo() {",
 		}},
-		Tested: &Tested{Package: "./internal/site/pass", Test: "TestFoldingChangesNoCount"},
+		Tested: &Tested{Package: "./internal/feature/site/pass", Test: "TestFoldingChangesNoCount"},
 	},
 	{
 		Name:    "site-forgets-a-deletion-before-its-rival",
@@ -173,7 +173,7 @@ var sites = []Plant{
 			Old:  "isLinked && t.LastWriteWins && ",
 			New:  "isLinked && false && ",
 		}},
-		Tested: &Tested{Package: "./internal/site/pass", Test: "TestOlderWriteLosesHoweverLate"},
+		Tested: &Tested{Package: "./internal/feature/site/pass", Test: "TestOlderWriteLosesHoweverLate"},
 	},
 	{
 		Name:    "site-keeps-actors-after-a-rollback",
@@ -189,7 +189,7 @@ var sites = []Plant{
 		Name:    "site-mirror-follows-a-source-that-went-back",
 		Mistake: "a mirror does not notice that its source was put back, and gives up the writes that only it has",
 		Edits: []Edit{{
-			File: "internal/site/mirror/history.go",
+			File: "internal/feature/site/mirror/history.go",
 			Old:  "case h.LacksMarks, ",
 			New:  "case ",
 		}},
@@ -200,7 +200,7 @@ var sites = []Plant{
 		Name:    "site-promotion-skips-the-last-writes",
 		Mistake: "a promotion says that nothing is lost before the writes of the demoted home have arrived",
 		Edits: []Edit{{
-			File: "internal/site/home/plan.go",
+			File: "internal/feature/site/home/plan.go",
 			Old:  "!s.IsCopied",
 			New:  "false",
 		}},
@@ -210,7 +210,7 @@ var sites = []Plant{
 		Name:    "site-old-home-stays",
 		Mistake: "a home that hears of a later term goes on as the home",
 		Edits: []Edit{{
-			File: "internal/site/home/role.go",
+			File: "internal/feature/site/home/role.go",
 			Old:  "case isLater && !isUnordered(own):",
 			New:  "case isLater && !isHome(own):",
 		}},
@@ -220,7 +220,7 @@ var sites = []Plant{
 		Name:    "site-call-off-trusts-old-disks",
 		Mistake: "a home that is back from old disks promises that nothing is lost, before its mirror has stopped",
 		Edits: []Edit{{
-			File: "internal/site/question.go",
+			File: "internal/feature/site/question.go",
 			Old:  "answer.Lineage != nil {",
 			New:  "false {",
 		}},
@@ -244,7 +244,7 @@ var sites = []Plant{
 			Old:  "if replica.IsMirrorCount(s.Key) {",
 			New:  "if false {",
 		}, {
-			File: "internal/site/mirror/serve_history.go",
+			File: "internal/feature/site/mirror/serve_history.go",
 			Old:  "\tcase err != nil:\n",
 			New:  "\tcase replica.ReasonOf(err) == replica.ReasonDiskFull:\n\t\treturn nil, nil\n\tcase err != nil:\n",
 		}},
@@ -254,7 +254,7 @@ var sites = []Plant{
 		Name:    "site-mend-ignores-a-third-site",
 		Mistake: "a standby discards a write that a third site has, which then empties the key everywhere",
 		Edits: []Edit{{
-			File: "internal/site/pass/mend.go",
+			File: "internal/feature/site/pass/mend.go",
 			Old:  "c.s.config.HasSentOn:",
 			New:  "false:",
 		}},
@@ -264,7 +264,7 @@ var sites = []Plant{
 		Name:    "site-origins-are-not-compared",
 		Mistake: "rule 13: a copy from before a site's first link sends writes under dots that other sites have",
 		Edits: []Edit{{
-			File: "internal/site/histories.go",
+			File: "internal/feature/site/histories.go",
 			Old:  "id != \"\" {",
 			New:  "id != \"\" && false {",
 		}},
@@ -274,7 +274,7 @@ var sites = []Plant{
 		Name:    "site-silent-line-has-no-lag",
 		Mistake: "a mirror shows no lag while its line is silent",
 		Edits: []Edit{{
-			File: "internal/site/report.go",
+			File: "internal/feature/site/report.go",
 			Old:  "if !c.bucketType.Linearizable || !c.direction.Receives {",
 			New:  "if true {",
 		}},

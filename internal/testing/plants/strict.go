@@ -68,15 +68,15 @@ var strict = []Plant{
 		Name:    "ballot-used-twice",
 		Mistake: "a leader goes on with its term after a crash, and uses a ballot again that it had sent and not yet synced",
 		Edits: []Edit{{
-			File: "register/leader.go",
+			File: "replica/register/leader.go",
 			Old:  "o.Object.State().State.Leader == incarnation &&",
 			New:  "int(ballot>>sequenceBits)%(1<<slotBits) == slot &&",
 		}, {
-			File: "register/leader.go",
+			File: "replica/register/leader.go",
 			Old:  "leads(incarnation uint64, ",
 			New:  "leads(slot int, ",
 		}, {
-			File: "register/leader.go",
+			File: "replica/register/leader.go",
 			Old:  "o.leads(p.Life, ",
 			New:  "o.leads(p.Slot, ",
 		}},
@@ -101,7 +101,7 @@ var strict = []Plant{
 		Name:    "offer-replaces-a-state",
 		Mistake: "an owner accepts an offer although it has a state of the key, so a first owner that missed the key creates it a second time",
 		Edits: []Edit{{
-			File: "register/offer.go",
+			File: "replica/register/offer.go",
 			Old:  "if o.Object.IsRegister() {",
 			New:  "if false {",
 		}},
@@ -111,7 +111,7 @@ var strict = []Plant{
 		Name:    "offer-shares-its-ballot",
 		Mistake: "the winner of a campaign in a shared term uses the ballot of the offer, which another owner may have accepted for another state",
 		Edits: []Edit{{
-			File: "register/ballot.go",
+			File: "replica/register/ballot.go",
 			Old:  "return campaign + 2",
 			New:  "return campaign + 1",
 		}},
@@ -122,7 +122,7 @@ var strict = []Plant{
 		Name:    "shared-term-outlasts-a-life",
 		Mistake: "a vnode goes on with its shared term after it lost a record, and offers a second state with the same ballot",
 		Edits: []Edit{{
-			File: "register/offer.go",
+			File: "replica/register/offer.go",
 			Old:  "shared.Campaign.Life != p.Life || ",
 			New:  "",
 		}},

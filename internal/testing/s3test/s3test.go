@@ -1,5 +1,5 @@
 // Package s3test is an S3 server in the test's process, with one bucket in memory. It checks no signatures.
-// jepsen/backups runs the same client against a real store.
+// tests/backups runs the same client against a real store.
 package s3test
 
 import (

@@ -4,9 +4,9 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/vnode"
 )

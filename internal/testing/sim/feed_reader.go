@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 )
 

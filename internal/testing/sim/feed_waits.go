@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/internal/feed/wake"
+	"github.com/ringd/ringd/internal/feature/feed/wake"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/feature/ordered"
 	"github.com/ringd/ringd/internal/format/term"
-	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/vnode"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // leases is how many keys are renewed: each has one writer, which writes the next value before or

@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/ringd/ringd/internal/liveness"
+	"github.com/ringd/ringd/quorum/liveness"
 	"github.com/ringd/ringd/replica"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
 )
 

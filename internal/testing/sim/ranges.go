@@ -4,11 +4,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/ordered"
+	"github.com/ringd/ringd/internal/feature/ordered"
 	"github.com/ringd/ringd/quorum"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/vnode"
 )

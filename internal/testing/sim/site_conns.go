@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/site/pass"
+	"github.com/ringd/ringd/internal/feature/site/pass"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/site/home"
+	"github.com/ringd/ringd/internal/feature/site/home"
 	"github.com/ringd/ringd/replica"
 )
 

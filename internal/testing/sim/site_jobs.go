@@ -3,12 +3,12 @@ package sim
 import (
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/site/mirror"
+	"github.com/ringd/ringd/internal/feature/site/mirror"
 	"github.com/ringd/ringd/internal/testing/sim/blocking"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // lwwType is shared, and has last-write-wins.

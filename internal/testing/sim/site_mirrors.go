@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/site/home"
-	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
-	"github.com/ringd/ringd/internal/site/pass"
+	"github.com/ringd/ringd/internal/feature/site/home"
+	"github.com/ringd/ringd/internal/feature/site/mirror/mirrorpb"
+	"github.com/ringd/ringd/internal/feature/site/pass"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )

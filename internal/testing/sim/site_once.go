@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/site/home"
+	"github.com/ringd/ringd/internal/feature/site/home"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // mirrorChecker writes and reads the keys of mirroredType. An acknowledged write has to last until

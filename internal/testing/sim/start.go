@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/liveness"
+	"github.com/ringd/ringd/quorum/liveness"
 	"github.com/ringd/ringd/storage/simstore"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/quorum"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/register"
 )
 
 // strictCall is a client's get or write of a strict key, over all its attempts.

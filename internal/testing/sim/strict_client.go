@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
 )
 
 // longTimeout is the timeout of some requests for strict keys. It lets their messages outlast a restart or a move.

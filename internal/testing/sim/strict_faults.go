@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
 )
 
 // Faults at random members and times rarely hit a strict key while its owners disagree. The faults

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // modelState is a strict key as a single copy would keep it.

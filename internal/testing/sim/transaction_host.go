@@ -4,11 +4,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringd/ringd/internal/feature/txn/strict"
 	"github.com/ringd/ringd/internal/testing/sim/blocking"
-	"github.com/ringd/ringd/internal/txn"
-	"github.com/ringd/ringd/internal/txn/strict"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/txn"
 )
 
 // postWithin bounds a write whose result nobody waits for.

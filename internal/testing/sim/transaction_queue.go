@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
-	"github.com/ringd/ringd/internal/txn/queue"
-	"github.com/ringd/ringd/internal/txn/strict"
+	"github.com/ringd/ringd/internal/feature/txn/queue"
+	"github.com/ringd/ringd/internal/feature/txn/strict"
 	"github.com/ringd/ringd/replica"
 )
 

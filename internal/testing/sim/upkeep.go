@@ -7,9 +7,9 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
-	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/txn"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/vnode"
 )

@@ -18,7 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/ringd/ringd/cluster"
-	"github.com/ringd/ringd/internal/datadir"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/pebblestore"
 )

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/jepsen/internal/clockshift"
+	"github.com/ringd/ringd/internal/testing/clockshift"
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/internal/history"
 )

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/ringd/ringd/internal/testing/faultfs"
 	"github.com/ringd/ringd/jepsen/internal/cluster"
-	"github.com/ringd/ringd/jepsen/internal/faultfs"
 	"github.com/ringd/ringd/jepsen/internal/history"
 	"github.com/ringd/ringd/jepsen/internal/liveness"
 )

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/feature/redis/command"
 )
 
 const blockingPops = "blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin"

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/feature/redis/command"
+	"github.com/ringd/ringd/internal/feature/redis/script"
 	"github.com/ringd/ringd/internal/format/resp"
-	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/script"
 )
 
 // An executor is a server without a cluster: it runs commands on a map.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/feature/redis/command"
 )
 
 // A request is a command for both servers.

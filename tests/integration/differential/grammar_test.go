@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringd/ringd/internal/feature/redis/command"
 	"github.com/ringd/ringd/internal/format/resp"
-	"github.com/ringd/ringd/internal/redis/command"
 )
 
 // A grammar has the alternatives of each rule. testdata/grammar.txt describes its syntax.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringd/ringd/internal/feature/redis/command"
 	"github.com/ringd/ringd/internal/format/resp"
-	"github.com/ringd/ringd/internal/redis/command"
 )
 
 // This file is the part of differences_test.go that is about streams.

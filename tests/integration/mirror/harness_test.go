@@ -11,9 +11,9 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/feature/site/mirror"
+	"github.com/ringd/ringd/internal/feature/site/pass"
 	"github.com/ringd/ringd/internal/member"
-	"github.com/ringd/ringd/internal/site/mirror"
-	"github.com/ringd/ringd/internal/site/pass"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )

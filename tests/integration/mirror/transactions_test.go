@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/internal/site/mirror"
+	"github.com/ringd/ringd/internal/feature/site/mirror"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"

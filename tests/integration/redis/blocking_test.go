@@ -14,7 +14,7 @@ import (
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
-// The order and the cost of wake-ups are tested in internal/redis/store, and the replies in tests/integration/differential.
+// The order and the cost of wake-ups are tested in internal/feature/redis/store, and the replies in tests/integration/differential.
 func TestBlocking(t *testing.T) {
 	c := start(t, 3)
 	c.testWaiting(t)

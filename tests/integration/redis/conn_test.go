@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/feature/redis/command"
 )
 
 var dialogues = map[string]string{

@@ -10,8 +10,8 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/feature/site/home"
 	"github.com/ringd/ringd/internal/member"
-	"github.com/ringd/ringd/internal/site/home"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/base/sortkey"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/sortkey"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"

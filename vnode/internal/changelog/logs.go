@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/base/sortkey"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/sortkey"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // pastKeyState is an earlier state of a key with a long context, and the time when the vnode had that state.

@@ -1,8 +1,8 @@
 package history
 
 import (
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // A deletion leaves a tombstone until every owner has it, but the drop of a bucket leaves nothing.

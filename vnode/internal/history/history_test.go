@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/parttest"
 	"github.com/ringd/ringd/vnode/internal/records"

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/sortkey"
+	"github.com/ringd/ringd/internal/base/sortkey"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/memberindex"
 	"github.com/ringd/ringd/vnode/internal/records"

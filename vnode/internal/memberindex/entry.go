@@ -5,10 +5,10 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/base/sortkey"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
-	"github.com/ringd/ringd/sortkey"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/records"
 )

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"cmp"
 
-	"github.com/ringd/ringd/sortkey"
+	"github.com/ringd/ringd/internal/base/sortkey"
 	"github.com/ringd/ringd/storage"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // Version is the first byte of every record that a vnode encodes. No record has had another version so far.

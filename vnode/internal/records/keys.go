@@ -1,8 +1,8 @@
 package records
 
 import (
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 )

@@ -3,8 +3,8 @@ package records
 import (
 	"errors"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/vnode/internal/readset"
 )
 

@@ -3,8 +3,8 @@ package records_test
 import (
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/vnode/internal/parttest"
 	"github.com/ringd/ringd/vnode/internal/records"
 )

@@ -3,8 +3,8 @@ package scan
 import (
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/view"
 )

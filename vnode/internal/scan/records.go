@@ -4,9 +4,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/records"
 )

@@ -3,7 +3,7 @@ package versions
 import (
 	"time"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // table is a hash table of the digests of one vnode's objects. It stores no keys, only a short hash

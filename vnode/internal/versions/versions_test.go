@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/simstore"
 	"github.com/ringd/ringd/vnode/internal/versions"

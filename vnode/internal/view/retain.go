@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 // The reader of a change feed may continue at an owner that joined after a key was deleted. That

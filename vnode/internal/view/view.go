@@ -5,11 +5,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/base/sortkey"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
-	"github.com/ringd/ringd/sortkey"
 )
 
 // View is what an executor knows of the cluster, the time and its disk.

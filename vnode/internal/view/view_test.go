@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/vnode/internal/parttest"
 	"github.com/ringd/ringd/vnode/internal/view"
 )

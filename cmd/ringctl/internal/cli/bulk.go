@@ -7,8 +7,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/internal/bulk/records"
-	"github.com/ringd/ringd/internal/bulk/retry"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
+	"github.com/ringd/ringd/internal/feature/bulk/retry"
 )
 
 // CheckWorkers checks the values of --workers and --retry-for.

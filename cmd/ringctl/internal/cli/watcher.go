@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/bulk/retry"
+	"github.com/ringd/ringd/internal/feature/bulk/retry"
 )
 
 // Poller polls the cluster, and keeps polling while members are down.

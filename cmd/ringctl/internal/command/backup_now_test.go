@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/testing/wait"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
 )
 
 // writeBackups writes an empty backup for each base into a new directory. The id of a backup is its number, and the

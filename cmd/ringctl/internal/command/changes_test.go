@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/devcluster"
-	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
-	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
 )
 
 func TestRestoreBeforeTakesOnlyWhatHadEnded(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/devcluster"
-	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/testing/wait"
 )

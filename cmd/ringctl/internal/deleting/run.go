@@ -10,7 +10,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
-	"github.com/ringd/ringd/internal/bulk/retry"
+	"github.com/ringd/ringd/internal/feature/bulk/retry"
 )
 
 // bucketDeleter holds the state of one call to Run. Its goroutines exit before Run returns.

@@ -12,8 +12,8 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
-	"github.com/ringd/ringd/internal/bulk/records"
-	"github.com/ringd/ringd/internal/bulk/retry"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
+	"github.com/ringd/ringd/internal/feature/bulk/retry"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 

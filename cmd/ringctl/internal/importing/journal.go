@@ -10,7 +10,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/spotcheck"
 	"github.com/ringd/ringd/cmd/ringctl/internal/statefile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/table"
-	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
 )
 
 // Target identifies the destination and options of an import, so that only the same import is

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
-	"github.com/ringd/ringd/internal/bulk/retry"
+	"github.com/ringd/ringd/internal/feature/bulk/retry"
 )
 
 func (im *importer) stored(bytes int) {

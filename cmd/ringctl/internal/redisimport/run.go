@@ -11,7 +11,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 	"github.com/ringd/ringd/internal/base/bytesize"
-	"github.com/ringd/ringd/internal/bulk/retry"
+	"github.com/ringd/ringd/internal/feature/bulk/retry"
 	"github.com/ringd/ringd/internal/format/redisdb"
 )
 

@@ -4,7 +4,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
 )
 
 // Limits on the number of records and of bytes in a batch. A single record may exceed batchBytes.

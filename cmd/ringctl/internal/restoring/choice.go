@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
 	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
 	"github.com/ringd/ringd/internal/format/counts"
 )
 

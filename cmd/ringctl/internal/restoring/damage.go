@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/backup/backupfile"
-	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
 )
 
 // In a section that has lost records, a value may be outdated, a deleted key may have been written

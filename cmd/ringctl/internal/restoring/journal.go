@@ -12,7 +12,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/spotcheck"
 	"github.com/ringd/ringd/cmd/ringctl/internal/statefile"
-	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/backup/backupfile"
-	"github.com/ringd/ringd/internal/bulk/extsort"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/bulk/extsort"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 	"github.com/ringd/ringd/internal/testing/fakecluster"
 )

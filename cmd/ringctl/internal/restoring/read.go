@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/backup/backupfile"
-	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
 )
 
 // readers is the number of partitions of a segment that are downloaded and unpacked concurrently. Each

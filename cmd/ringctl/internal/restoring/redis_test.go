@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 	"github.com/ringd/ringd/internal/testing/fakecluster"
 )

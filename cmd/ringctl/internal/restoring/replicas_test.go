@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
 )
 
 func TestATypeThatHadAllReplicasGetsAll(t *testing.T) {

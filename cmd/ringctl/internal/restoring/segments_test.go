@@ -13,7 +13,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
 	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 

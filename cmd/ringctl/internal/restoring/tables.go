@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
 )
 
 // A table is a large request with plain values of one partition, in the order of the store. If their keys

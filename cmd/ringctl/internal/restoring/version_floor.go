@@ -18,7 +18,7 @@ import (
 // The versions of strict (linearizable) keys serve as fencing tokens. The backed-up cluster may
 // have issued more tokens after the backup, even for keys that the backup lacks. A restore into
 // another cluster therefore raises the version floor, the lower bound for new versions, above any
-// version that the old cluster can have reached. register/DESIGN.md describes the layout of a
+// version that the old cluster can have reached. replica/register/DESIGN.md describes the layout of a
 // version.
 const (
 	versionFloorSetting = "version_floor"

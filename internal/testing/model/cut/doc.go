@@ -6,5 +6,5 @@
 // must have each transaction wholly or not at all, and with it what the transaction has read.
 //
 // The model has no hold and no clock, because safety needs neither. It has its own version of the
-// protocol, which internal/backup/cut/DESIGN.md explains.
+// protocol, which internal/feature/backup/cut/DESIGN.md explains.
 package cut

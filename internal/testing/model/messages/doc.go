@@ -8,5 +8,5 @@
 // become empty.
 //
 // Package mailbox decides what is handled and what is forgotten. The model has its own version of
-// the order of reads and writes, whose real code is tested in internal/entity.
+// the order of reads and writes, whose real code is tested in internal/feature/entity.
 package messages

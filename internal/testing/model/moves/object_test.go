@@ -1,8 +1,8 @@
 package moves_test
 
 import (
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // set is a set of writes, members or moves, whose numbers are below 8.

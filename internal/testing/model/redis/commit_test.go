@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/ringd/ringd/internal/redis/keyset"
+	"github.com/ringd/ringd/internal/feature/redis/keyset"
 	"github.com/ringd/ringd/internal/testing/model/explore"
 	"github.com/ringd/ringd/replica"
 )

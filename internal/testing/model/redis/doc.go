@@ -1,5 +1,5 @@
 // Package redis has three exhaustive models of how Redis' commands are stored. They run the code of
-// internal/redis/keyset, on keysets in their stored form, and take strict keys as given.
+// internal/feature/redis/keyset, on keysets in their stored form, and take strict keys as given.
 //
 // The model of stored results has two senders, whose batches reach several runners. Runners guess
 // wrongly, freeze and lose their answers, while time passes and the keyset expires. A batch must
@@ -16,5 +16,5 @@
 // be possible to remove every page and every keyset that no key needs.
 //
 // The models have their own runners, coordinators and collectors, which follow those of
-// internal/redis/store. Each planted bug takes one rule out, and has to be found.
+// internal/feature/redis/store. Each planted bug takes one rule out, and has to be found.
 package redis

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/keyset"
+	"github.com/ringd/ringd/internal/feature/redis/command"
+	"github.com/ringd/ringd/internal/feature/redis/keyset"
 	"github.com/ringd/ringd/internal/testing/model/explore"
 )
 

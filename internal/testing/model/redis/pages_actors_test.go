@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/internal/redis/keyset"
-	"github.com/ringd/ringd/internal/redis/paged"
+	"github.com/ringd/ringd/internal/feature/redis/keyset"
+	"github.com/ringd/ringd/internal/feature/redis/paged"
 	"github.com/ringd/ringd/replica"
 )
 

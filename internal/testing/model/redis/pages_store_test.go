@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/keyset"
-	"github.com/ringd/ringd/internal/redis/paged"
+	"github.com/ringd/ringd/internal/feature/redis/command"
+	"github.com/ringd/ringd/internal/feature/redis/keyset"
+	"github.com/ringd/ringd/internal/feature/redis/paged"
 )
 
 // This file has what the model of pages stores, and the plain lists that it compares that with.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ringd/ringd/internal/redis/keyset"
-	"github.com/ringd/ringd/internal/redis/paged"
+	"github.com/ringd/ringd/internal/feature/redis/keyset"
+	"github.com/ringd/ringd/internal/feature/redis/paged"
 	"github.com/ringd/ringd/internal/testing/model/explore"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/internal/redis/keyset"
+	"github.com/ringd/ringd/internal/feature/redis/keyset"
 	"github.com/ringd/ringd/internal/testing/model/explore"
 )
 

@@ -1,7 +1,7 @@
 // Package sites has exhaustive models of replication between sites. They exist only as tests, and
 // share no code with the product.
 //
-// The first has up to four vnodes, two keys and three writes, and follows internal/site/pass: log
+// The first has up to four vnodes, two keys and three writes, and follows internal/feature/site/pass: log
 // passes with two pages in flight, comparing passes by digests, goals that are adopted later, and
 // echoes. Connections break, pages arrive late or at fellow owners, tombstones are forgotten as
 // early as the rule allows, and a vnode loses its data. The model checks three things:
@@ -17,7 +17,7 @@
 // The second model (mirror_test.go) has one strict key, two copiers of any speed, and a promotion.
 //
 // The model of terms (terms_test.go) has three sites that demote, grant, call off and force, as
-// package internal/site/home does.
+// package internal/feature/site/home does.
 //
 // The models of history_test.go have a site that is restored from a copy of its disks, or loses
 // data: one with a plain type, and one in a chain of a home and two mirrors. No other site may lose

@@ -11,7 +11,7 @@ import (
 
 var large = flag.Bool("large", false, "also explore the scenarios that take minutes")
 
-// rule is something that the protocol must not do without. The numbers are those of internal/site/DESIGN.md.
+// rule is something that the protocol must not do without. The numbers are those of internal/feature/site/DESIGN.md.
 type rule string
 
 const (

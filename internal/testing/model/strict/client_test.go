@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
 )
 
 // This file runs the ops of package quorum. An op can't be copied, so the model keeps the events that led to each of its

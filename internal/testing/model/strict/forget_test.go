@@ -1,9 +1,9 @@
 package strict_test
 
 import (
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
 )
 
 // stepForgetting stands in for vnode/strict_forget.go and for partition.reapKey.

@@ -1,8 +1,8 @@
 package strict_test
 
 import (
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/vnode"
 )
 

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/testing/model/explore"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
 	"github.com/ringd/ringd/vnode"
 )
 

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/txn"
-	"github.com/ringd/ringd/internal/txn/strict"
-	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/internal/feature/txn/strict"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
+	"github.com/ringd/ringd/replica/txn"
 )
 
 // An actor is one attempt of a client's request, or one pass of the sweep.

@@ -3,10 +3,10 @@ package txn
 import (
 	"slices"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/txn/strict"
+	"github.com/ringd/ringd/internal/feature/txn/strict"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 )
 
 // A bug is a rule that is taken out. The empty one is none. The model can't change the product's code, so a bug changes what that

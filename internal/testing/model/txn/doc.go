@@ -1,5 +1,5 @@
 // Package txn is an exhaustive model of transactions over strict keys. It runs the product's code:
-// package register takes the steps at each key, and packages internal/txn and internal/txn/strict
+// package register takes the steps at each key, and packages replica/txn and internal/feature/txn/strict
 // are the coordinators, readers, writers and sweeps. It takes as given that a strict key is
 // linearizable, which internal/testing/model/strict shows.
 //

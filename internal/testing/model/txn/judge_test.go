@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/txn"
-	"github.com/ringd/ringd/internal/txn/strict"
+	"github.com/ringd/ringd/internal/feature/txn/strict"
 	"github.com/ringd/ringd/quorum"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
+	"github.com/ringd/ringd/replica/txn"
 )
 
 // A value is what a key has. Its text is empty if the key has no value.

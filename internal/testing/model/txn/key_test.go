@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/txn"
 	"github.com/ringd/ringd/quorum"
-	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
+	"github.com/ringd/ringd/replica/txn"
 )
 
 const (

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/internal/txn"
-	"github.com/ringd/ringd/internal/txn/strict"
+	"github.com/ringd/ringd/internal/feature/txn/strict"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/txn"
 )
 
 // member implements strict.Member for one actor.

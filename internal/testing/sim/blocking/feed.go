@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/internal/feed"
-	"github.com/ringd/ringd/internal/site/mirror"
+	"github.com/ringd/ringd/internal/feature/feed"
+	"github.com/ringd/ringd/internal/feature/site/mirror"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )

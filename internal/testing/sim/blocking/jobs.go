@@ -3,9 +3,9 @@ package blocking
 import (
 	"context"
 
-	"github.com/ringd/ringd/internal/site/mirror"
-	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
-	"github.com/ringd/ringd/internal/site/pass"
+	"github.com/ringd/ringd/internal/feature/site/mirror"
+	"github.com/ringd/ringd/internal/feature/site/mirror/mirrorpb"
+	"github.com/ringd/ringd/internal/feature/site/pass"
 )
 
 // Exchange takes a request of a copier, and may later call reply.

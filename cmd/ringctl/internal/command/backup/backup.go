@@ -9,8 +9,8 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
-	"github.com/ringd/ringd/internal/backup/vault"
-	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
 )
 
 // backupFlags are the flags of "ringctl backup".

@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
-	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
 )
 
 // sourceFlags are the flags of all commands that read backups.

@@ -12,9 +12,9 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
-	"github.com/ringd/ringd/internal/backup/backupfile"
-	"github.com/ringd/ringd/internal/backup/objects"
-	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/objects"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
 )
 
 func backupInitCommand(ctl *cli.Session) *cobra.Command {

@@ -14,7 +14,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 	"github.com/ringd/ringd/cmd/ringctl/internal/restoring"
-	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
 )
 
 // listFlags are the flags of "ringctl backup list" and "ringctl backup verify".

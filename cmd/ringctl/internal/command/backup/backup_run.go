@@ -15,12 +15,12 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
-	"github.com/ringd/ringd/internal/backup/backingup"
-	"github.com/ringd/ringd/internal/backup/backupfile"
-	"github.com/ringd/ringd/internal/backup/cut"
-	"github.com/ringd/ringd/internal/backup/vault"
-	"github.com/ringd/ringd/internal/bulk/extsort"
-	"github.com/ringd/ringd/internal/bulk/records"
+	"github.com/ringd/ringd/internal/feature/backup/backingup"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/cut"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
+	"github.com/ringd/ringd/internal/feature/bulk/extsort"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
 )
 
 // backupRun is one run of "ringctl backup".

@@ -16,11 +16,11 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
-	"github.com/ringd/ringd/internal/backup/backupfile"
-	"github.com/ringd/ringd/internal/backup/objects"
-	"github.com/ringd/ringd/internal/backup/vault"
 	"github.com/ringd/ringd/internal/base/homedir"
-	"github.com/ringd/ringd/internal/bulk/retry"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/objects"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
+	"github.com/ringd/ringd/internal/feature/bulk/retry"
 )
 
 // Environment variables that supply defaults for the location argument and for vaultFlags.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
-	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
 )
 
 // lossReport says what one cause has taken from one bucket type of one backup.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
-	"github.com/ringd/ringd/internal/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
 )
 
 // warnPartialTransactions warns about backups that may contain partial transactions. Consecutive

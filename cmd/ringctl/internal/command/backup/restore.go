@@ -16,8 +16,8 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/restoring"
-	"github.com/ringd/ringd/internal/backup/backupfile"
 	"github.com/ringd/ringd/internal/base/bytesize"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
 	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/restoring"
-	"github.com/ringd/ringd/internal/backup/backupfile"
-	"github.com/ringd/ringd/internal/backup/vault"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/backup/vault"
 )
 
 var errMissing = errors.New("it is missing")

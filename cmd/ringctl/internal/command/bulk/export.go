@@ -20,9 +20,9 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exporting"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
-	"github.com/ringd/ringd/internal/backup/backupfile"
-	"github.com/ringd/ringd/internal/bulk/records"
-	"github.com/ringd/ringd/internal/bulk/retry"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
+	"github.com/ringd/ringd/internal/feature/bulk/retry"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 

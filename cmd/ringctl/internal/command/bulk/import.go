@@ -23,9 +23,9 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 	"github.com/ringd/ringd/cmd/ringctl/internal/redisimport"
 	"github.com/ringd/ringd/cmd/ringctl/internal/table"
-	"github.com/ringd/ringd/internal/backup/backupfile"
-	"github.com/ringd/ringd/internal/bulk/records"
-	"github.com/ringd/ringd/internal/bulk/retry"
+	"github.com/ringd/ringd/internal/feature/backup/backupfile"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
+	"github.com/ringd/ringd/internal/feature/bulk/retry"
 )
 
 // importFlags are the flags of "ringctl import".

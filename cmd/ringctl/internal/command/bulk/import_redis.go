@@ -26,7 +26,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 	"github.com/ringd/ringd/cmd/ringctl/internal/redisimport"
 	"github.com/ringd/ringd/internal/access/certs"
-	"github.com/ringd/ringd/internal/bulk/retry"
+	"github.com/ringd/ringd/internal/feature/bulk/retry"
 )
 
 const redisImportHelp = `Given redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE], import copies the keys of a

@@ -13,7 +13,7 @@ import (
 	"github.com/buraksezer/consistent"
 	"github.com/google/btree" // want "ring is pure values"
 
-	"github.com/ringd/ringd/causal" // want "ring is pure values"
+	"github.com/ringd/ringd/replica/causal" // want "ring is pure values"
 	"github.com/ringd/ringd/ring/flow"
 )
 

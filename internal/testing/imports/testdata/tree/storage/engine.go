@@ -10,5 +10,5 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/grpc" // want "bytes in, bytes out"
 
-	"github.com/ringd/ringd/causal" // want "bytes in, bytes out"
+	"github.com/ringd/ringd/replica/causal" // want "bytes in, bytes out"
 )

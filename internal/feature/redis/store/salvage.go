@@ -1,0 +1,164 @@
+package store
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/feature/redis/keyset"
+	"github.com/ringd/ringd/internal/feature/redis/paged"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+)
+
+var errOldPageMissing = replica.Errorf(replica.KindPrecondition,
+	"a page of a large Redis key is neither in the directory nor in the cluster: the cluster has deleted it as garbage, or it is on another lost disk, which has to be salvaged first")
+
+// An OldKeyset is a keyset on the disk of a removed member.
+type OldKeyset struct {
+	// Value is the keyset's stored value.
+	Value []byte
+	// Read reads another key from the same disk. The object is empty if the key is absent or corrupt.
+	Read func(replica.Key) (causal.Object, error)
+}
+
+// SalvageCounts counts the Redis keys of an OldKeyset that the cluster does not have with the same value.
+type SalvageCounts struct {
+	// Missing and Written count those that the cluster lacked. Differing counts the others.
+	Missing, Written, Differing int
+	// IsInDoubt says that the cluster may have lost a part of a transaction that was unfinished in the keyset.
+	IsInDoubt bool
+}
+
+// Salvage compares the keys of old with the cluster's. If writes is set, it restores those that the
+// cluster lacks. It goes on after a key has failed, and returns the last error.
+//
+// The stored value itself must not be written back. It has locks and stored results of another time,
+// and refers to pages that may have been deleted as garbage. A staged write counts as the key's value if
+// the same disk has its commit record.
+func (s *Store) Salvage(ctx context.Context, id keyset.ID, old OldKeyset, writes bool) (counts SalvageCounts, err error) {
+	if !s.calls.Enter() {
+		return counts, errStopping
+	}
+	defer s.calls.Leave()
+	pages := &oldPages{keysetPages: &keysetPages{store: s, id: id, isSweeping: true}, read: old.Read}
+	g, err := keyset.Decode(old.Value, pages)
+	if err != nil {
+		return counts, err
+	}
+	if err := old.finishCommitted(g); err != nil {
+		return counts, err
+	}
+	missing, counts, err := s.compare(id, g)
+	if !writes {
+		counts.Missing = len(missing)
+		return counts, err
+	}
+	for _, name := range missing {
+		if ctx.Err() != nil {
+			return counts, ctx.Err()
+		}
+		switch outcome, keyErr := pages.restoreKey(ctx, g, name); {
+		case keyErr != nil:
+			err = keyErr
+		case outcome == keyset.Done:
+			counts.Written++
+		case outcome == keyset.Kept: // a client has written the key since the comparison
+			counts.Differing++
+		}
+	}
+	return counts, err
+}
+
+// finishCommitted applies to g, the decoded keyset, the staged writes whose commit records are on the same disk.
+func (old OldKeyset) finishCommitted(g *keyset.Keyset) (err error) {
+	defer paged.Catch(&err)
+	for _, in := range g.Ledger.Intents {
+		o, err := old.Read(in.Primary)
+		if err != nil {
+			return err
+		}
+		primary, err := keyset.Decode(storedIn(o).value, new(keysetPages)) // a ledger is not in pages
+		if err == nil && primary.Ledger.CommitOf(in.ID) != nil {
+			g.Put(in.Claim.Writes...)
+		}
+	}
+	return nil
+}
+
+// compare returns the names of the keys in old that the cluster lacks. It sets Differing and IsInDoubt.
+func (s *Store) compare(id keyset.ID, old *keyset.Keyset) (missing []string, counts SalvageCounts, err error) {
+	defer paged.Catch(&err)
+	present, err := s.readKeyset(id, clock.Now().Add(s.callTime()))
+	if err != nil {
+		return nil, counts, err
+	}
+	isEmpty := true // as when a transaction has deleted the only key, or is about to create it
+	for _, e := range old.From(keyset.Place{}, s.member.TimeOfDay().Earliest) {
+		isEmpty = false
+		switch now := present.Entry(e.Name); {
+		case !now.HasValue():
+			missing = append(missing, strings.Clone(e.Name)) // the original would pin a page in memory
+		case !keyset.IsSameKey(e, now):
+			counts.Differing++
+		}
+	}
+	mayBeLost := len(missing) > 0 || isEmpty
+	counts.IsInDoubt = mayBeLost && old.Ledger.SpansKeys(id.Key())
+	return missing, counts, nil
+}
+
+// restoreKey restores the named key of old, whose pages p loads, unless the cluster has that key.
+func (p *oldPages) restoreKey(ctx context.Context, old *keyset.Keyset, name string) (_ keyset.Outcome, err error) {
+	defer paged.Catch(&err)
+	s := p.store
+	cursor := keyset.BackupCursor{Keyset: &keyset.Keyset{Pages: old.Pages}}
+	cursor.Keyset.Put(old.Entry(name))
+	outcome := keyset.Equal // stays if the key has expired meanwhile
+	for ctx.Err() == nil {
+		if old.HasPages() && time.Since(p.keptAt) > keepFor/2 {
+			// The cluster's keyset does not refer to the old pages, so they would be collected.
+			if err := s.keepPages(p.id); err != nil {
+				return 0, err
+			}
+			p.keptAt = clock.Now()
+		}
+		parts, isLast, err := cursor.Read(savedBytes, s.member.TimeOfDay().Earliest)
+		if err != nil {
+			return 0, err
+		}
+		for _, part := range parts {
+			outcome, err = s.RestorePart(p.id, part, false)
+			if err != nil || outcome != keyset.Done {
+				return outcome, err
+			}
+		}
+		if isLast {
+			return outcome, nil
+		}
+	}
+	return 0, ctx.Err()
+}
+
+// oldPages loads the pages of an OldKeyset from its disk, or else from the cluster. Pages are
+// immutable, so either copy is right.
+type oldPages struct {
+	*keysetPages
+	read func(replica.Key) (causal.Object, error)
+	// keptAt is when garbage collection of the keyset was last suspended.
+	keptAt time.Time
+}
+
+// Load implements paged.Source.
+func (p *oldPages) Load(id paged.PageID) (*paged.Page, error) {
+	o, err := p.read(pageName{p.id, id}.key())
+	if stored, ok := pageIn(o); ok && err == nil {
+		return paged.DecodePage(stored)
+	}
+	page, err := p.keysetPages.Load(id)
+	if err == error(errPageMissing) {
+		return nil, errOldPageMissing
+	}
+	return page, err
+}
