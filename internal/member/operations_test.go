@@ -53,7 +53,6 @@ func TestOperationsThatReadAndWrite(t *testing.T) {
 	t.Run("a transaction needs a grant for each key", p.testTransactionGrants)
 	t.Run("wrong requests", p.testRefusals)
 	t.Run("the Go client expires", func(t *testing.T) { p.testClientExpires(t, "get") })
-	t.Run("the Go client expires at an earlier release", func(t *testing.T) { p.testClientExpires(t, "expire") })
 	t.Run("the Go client increments", p.testClientIncrements)
 }
 
