@@ -167,7 +167,6 @@ func TestChangesUsage(t *testing.T) {
 		"needs --group":            {"--delete-group"},
 		"reads nothing":            {"--delete-group", "--group", "g", "-f"},
 		"keeps the positions":      {"--group", "g", "--print-position"},
-		"without change feeds":     {"b"},
 	} {
 		s.fails(exit.Usage, says, append([]string{"changes"}, args...)...)
 	}

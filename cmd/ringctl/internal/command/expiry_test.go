@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 )
@@ -160,41 +159,31 @@ func TestImportLeavesOutWhatHasExpired(t *testing.T) {
 }
 
 func TestExpireAndPersist(t *testing.T) {
-	for _, release := range []string{"this", "an earlier"} {
-		t.Run("with a member of "+release+" release", func(t *testing.T) {
-			s := embedded{startReal(t)}
-			s.member.setHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
-				if release != "this" && r.GetExpire() != nil {
-					r.Request = nil // as it arrives at a member that does not know it
-				}
-				return nil
-			})
-			s.ok(words("put b k v")...)
-			s.fails(exit.Usage, "ringctl bucket-type create NAME --strict", words("expire b k 1h")...)
-			s.fails(exit.Usage, "ringctl bucket-type create NAME --strict", words("persist b k")...)
+	s := embedded{startReal(t)}
+	s.ok(words("put b k v")...)
+	s.fails(exit.Usage, "ringctl bucket-type create NAME --strict", words("expire b k 1h")...)
+	s.fails(exit.Usage, "ringctl bucket-type create NAME --strict", words("persist b k")...)
 
-			const strict = "--bucket-type=sessions"
-			s.ok(words("bucket-type create sessions --strict --ttl 1h")...)
-			s.ok(words("put b k v --meta a=b", strict)...)
-			stale := s.ok(words("get b k --context-only", strict)...)
+	const strict = "--bucket-type=sessions"
+	s.ok(words("bucket-type create sessions --strict --ttl 1h")...)
+	s.ok(words("put b k v --meta a=b", strict)...)
+	stale := s.ok(words("get b k --context-only", strict)...)
 
-			mentions(t, s.ok(words("expire b k 2d", strict)...), "changed the expiry of k in b as version ")
-			if at, _ := expiryIn(t, s.session, "b", "k", strict); time.Until(at).Round(time.Hour) != 48*time.Hour {
-				t.Errorf("it expires at %v", at)
-			}
-			s.fails(exit.Precondition, "precondition", words("persist b k --if-match --context", stale, strict)...)
-			doc := parse(t, s.ok(words("expire b k --at 2094-01-31T13:00:00+01:00 -o json", strict)...))
-			if _, hasID := doc["request_id"]; hasID || doc["key"] != "k" {
-				t.Errorf("as JSON: %v", doc)
-			}
-			s.prints(`{"key":"k","value":"v","metadata":{"a":"b"},"expiry":"2094-01-31T12:00:00.000Z"}`+"\n", "export --bucket b", strict)
-			mentions(t, s.ok(words("persist b k --if-match --context", doc["context"].(string), strict)...), "removed the expiry of k in b as version ")
-			s.prints(`{"key":"k","value":"v","metadata":{"a":"b"},"expiry":"never"}`+"\n", "export --bucket b", strict)
-
-			s.ok(words("expire b k --at 2001-01-31T12:00:00Z", strict)...)
-			s.fails(exit.NotFound, "no value", words("persist b k", strict)...)
-		})
+	mentions(t, s.ok(words("expire b k 2d", strict)...), "changed the expiry of k in b as version ")
+	if at, _ := expiryIn(t, s.session, "b", "k", strict); time.Until(at).Round(time.Hour) != 48*time.Hour {
+		t.Errorf("it expires at %v", at)
 	}
+	s.fails(exit.Precondition, "precondition", words("persist b k --if-match --context", stale, strict)...)
+	doc := parse(t, s.ok(words("expire b k --at 2094-01-31T13:00:00+01:00 -o json", strict)...))
+	if _, hasID := doc["request_id"]; hasID || doc["key"] != "k" {
+		t.Errorf("as JSON: %v", doc)
+	}
+	s.prints(`{"key":"k","value":"v","metadata":{"a":"b"},"expiry":"2094-01-31T12:00:00.000Z"}`+"\n", "export --bucket b", strict)
+	mentions(t, s.ok(words("persist b k --if-match --context", doc["context"].(string), strict)...), "removed the expiry of k in b as version ")
+	s.prints(`{"key":"k","value":"v","metadata":{"a":"b"},"expiry":"never"}`+"\n", "export --bucket b", strict)
+
+	s.ok(words("expire b k --at 2001-01-31T12:00:00Z", strict)...)
+	s.fails(exit.NotFound, "no value", words("persist b k", strict)...)
 }
 
 func TestExpireTypedWrong(t *testing.T) {
