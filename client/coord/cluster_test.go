@@ -7,6 +7,7 @@ import (
 	"log"
 	"log/slog"
 	"math/rand/v2"
+	"net"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -68,7 +70,22 @@ func orExit(err error) {
 }
 
 // link is a client's way to the cluster. Its fault, if set, handles each get, put and delete, and calls send to pass it on.
-type link struct{ fault atomic.Pointer[fault] }
+// It implements client.Local, because only such a client sends each request in a call of its own.
+type link struct {
+	conn  *grpc.ClientConn
+	fault atomic.Pointer[fault]
+}
+
+func (l *link) Invoke(ctx context.Context, method string, request, response any) error {
+	if f := l.fault.Load(); f != nil && strings.HasPrefix(method, "/ringd.v1.KV/") {
+		return (*f)(request, func() error { return l.conn.Invoke(context.WithoutCancel(ctx), method, request, response) })
+	}
+	return l.conn.Invoke(ctx, method, request, response)
+}
+
+func (l *link) Dial(ctx context.Context) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
+}
 
 type fault func(request any, send func() error) error
 
@@ -144,20 +161,9 @@ func (s site) settle(write func() error) {
 
 // dial returns the test's bucket through a new client, which makes one call for each request.
 func (s site) dial() (*client.Bucket, *link) {
-	l, config := new(link), client.DefaultConfig()
-	config.DialOptions = []grpc.DialOption{
-		// The member answers as one that has no Pipeline.
-		grpc.WithStreamInterceptor(func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, next grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-			return next(ctx, desc, cc, method+"Unknown", opts...)
-		}),
-		grpc.WithUnaryInterceptor(func(ctx context.Context, method string, request, reply any, cc *grpc.ClientConn, next grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-			if f := l.fault.Load(); f != nil && strings.HasPrefix(method, "/ringd.v1.KV/") {
-				return (*f)(request, func() error { return next(context.WithoutCancel(ctx), method, request, reply, cc, opts...) })
-			}
-			return next(ctx, method, request, reply, cc, opts...)
-		}),
-	}
-	c := get(client.DialConfig(s.ctx, config, address))(s)
+	l := &link{conn: get(grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials())))(s)}
+	s.Cleanup(func() { _ = l.conn.Close() })
+	c := get(client.DialLocal(s.ctx, l))(s)
 	s.Cleanup(func() { _ = c.Close() })
 	return c.BucketType("locks").Bucket(s.bucket), l
 }
