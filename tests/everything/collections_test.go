@@ -58,7 +58,9 @@ func (c collections) lists(ctx context.Context, r client.Range, want ...string) 
 			return err
 		}
 		for _, s := range item.Siblings {
-			got = append(got, string(s.Value))
+			if !s.Deleted { // a put keeps a tombstone as its sibling if its coordinator has missed the deletion
+				got = append(got, string(s.Value))
+			}
 		}
 	}
 	return same("the values of the range", got, want)
