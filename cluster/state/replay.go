@@ -31,8 +31,8 @@ const (
 	CapabilityBackupChecks = release05
 )
 
-// requirement is a capability, and whether a command or a state needs it.
-type requirement struct {
+// capabilityRequirement is a capability, and whether a command or a state needs it.
+type capabilityRequirement struct {
 	capability Capability
 	applies    bool
 }
@@ -50,14 +50,14 @@ func (s *State) CheckOldMembers(c Command) error {
 	return nil
 }
 
-func (s *State) requirementsOf(c Command) []requirement {
+func (s *State) requirementsOf(c Command) []capabilityRequirement {
 	switch {
 	case c.ChangeAccounts != nil:
 		imported := c.ChangeAccounts.Import
 		hasLimits := c.ChangeAccounts.LimitUser != nil || imported != nil && imported.From.HasLimits()
-		return []requirement{{capabilityAccounts, true}, {release06, hasLimits}}
+		return []capabilityRequirement{{capabilityAccounts, true}, {release06, hasLimits}}
 	case c.StepGossipKeys != nil:
-		return []requirement{{capabilityGossipKeys, true}}
+		return []capabilityRequirement{{capabilityGossipKeys, true}}
 	case c.CreateBucketType != nil:
 		return requirementsOfType(*c.CreateBucketType)
 	case c.UpdateBucketType != nil:
@@ -65,35 +65,35 @@ func (s *State) requirementsOf(c Command) []requirement {
 	case c.UpdateSettings != nil:
 		return requirementsOfSettings(*c.UpdateSettings)
 	case c.DeleteBucketType != nil, c.Stage != nil && c.Stage.Replicas != 0:
-		return []requirement{{release03, true}}
+		return []capabilityRequirement{{release03, true}}
 	case c.CloseBucketType != nil:
-		return []requirement{{release07, !c.CloseBucketType.Reopen}}
+		return []capabilityRequirement{{release07, !c.CloseBucketType.Reopen}}
 	case c.ShareType != nil:
 		return s.requirementsOfSharing(c.ShareType.Type)
 	case c.SetLink != nil:
-		return append(s.requirementsOfSharing(c.SetLink.Share...), requirement{release04, len(c.SetLink.ReadOnly) > 0})
+		return append(s.requirementsOfSharing(c.SetLink.Share...), capabilityRequirement{release04, len(c.SetLink.ReadOnly) > 0})
 	case c.SetReadOnly != nil:
-		return []requirement{{release04, len(c.SetReadOnly.Types) > 0}}
+		return []capabilityRequirement{{release04, len(c.SetReadOnly.Types) > 0}}
 	case c.MoveHome != nil:
-		return []requirement{{release04, c.MoveHome.Was != nil}}
+		return []capabilityRequirement{{release04, c.MoveHome.Was != nil}}
 	case c.NoteLoss != nil, c.NoteOrigins != nil, c.AskComparison != nil, c.GiveUp != nil, c.TakeTurn != nil, c.Leave != nil:
-		return []requirement{{release04, true}}
+		return []capabilityRequirement{{release04, true}}
 	case c.ClaimBackup != nil:
-		return []requirement{{release04, true}, {release05, c.ClaimBackup.Token != ""}}
+		return []capabilityRequirement{{release04, true}, {release05, c.ClaimBackup.Token != ""}}
 	case c.AskBackup != nil:
-		return []requirement{{release04, true}, {release05, c.AskBackup.Accept}}
+		return []capabilityRequirement{{release04, true}, {release05, c.AskBackup.Accept}}
 	case c.ReportBackup != nil:
 		reported := Backups{Problem: c.ReportBackup.Problem}
 		if c.ReportBackup.Made.Run == c.ReportBackup.Run {
 			reported.Last = c.ReportBackup.Made
 		}
-		return []requirement{{release05, reported.usesChecks()}}
+		return []capabilityRequirement{{release05, reported.usesChecks()}}
 	}
 	return nil
 }
 
-func requirementsOfType(t replica.BucketType) []requirement {
-	return []requirement{
+func requirementsOfType(t replica.BucketType) []capabilityRequirement {
+	return []capabilityRequirement{
 		{capabilityStrict, t.Linearizable},
 		{capabilityFeeds, t.Feed != replica.Feed{}},
 		{release03, t.Separator != "" || t.Indexes != ""},
@@ -101,8 +101,8 @@ func requirementsOfType(t replica.BucketType) []requirement {
 	}
 }
 
-func requirementsOfSettings(s Settings) []requirement {
-	return []requirement{
+func requirementsOfSettings(s Settings) []capabilityRequirement {
+	return []capabilityRequirement{
 		{capabilityVersionFloor, s.VersionFloor != 0},
 		{release04, s.changesBackups()},
 		{release05, s.changesScrub() || !s.BackupWholeTransactions},
@@ -110,8 +110,8 @@ func requirementsOfSettings(s Settings) []requirement {
 }
 
 // requirementsOfSharing returns the requirements for sharing bucket types, and for creating the missing ones.
-func (s *State) requirementsOfSharing(types ...replica.BucketType) []requirement {
-	all := []requirement{{release03, len(types) > 0}}
+func (s *State) requirementsOfSharing(types ...replica.BucketType) []capabilityRequirement {
+	all := []capabilityRequirement{{release03, len(types) > 0}}
 	for _, t := range types {
 		if _, exists := s.BucketTypes[t.Name]; !exists {
 			all = append(all, requirementsOfType(t)...)
@@ -132,8 +132,8 @@ func (s *State) checkOldMember(m Member) error {
 }
 
 // requirements returns what a member needs to run in the cluster.
-func (s *State) requirements() []requirement {
-	all := append(requirementsOfSettings(s.Settings), []requirement{
+func (s *State) requirements() []capabilityRequirement {
+	all := append(requirementsOfSettings(s.Settings), []capabilityRequirement{
 		{capabilityAccounts, s.Accounts != nil},
 		{capabilityGossipKeys, s.GossipKeys.Rotation != 0},
 		{release03, len(s.DeletedTypes) > 0},
@@ -150,12 +150,12 @@ func (s *State) requirements() []requirement {
 		hasTerms := t.Sharing.Term != replica.HomeTerm{} || t.Sharing.Handover != replica.Handover{}
 		all = append(all, requirementsOfType(t)...)
 		all = append(all,
-			requirement{release03, t.IsShared()},
-			requirement{release04, hasTerms || t.Sharing.ReadOnly || t.Name == RedisPagesType})
+			capabilityRequirement{release03, t.IsShared()},
+			capabilityRequirement{release04, hasTerms || t.Sharing.ReadOnly || t.Name == RedisPagesType})
 	}
 	for _, l := range s.Links {
 		for _, t := range l.Types {
-			all = append(all, requirement{release04, t.CompareAsked != 0 || t.Progress.Incoming.RelayLag != 0})
+			all = append(all, capabilityRequirement{release04, t.CompareAsked != 0 || t.Progress.Incoming.RelayLag != 0})
 		}
 	}
 	return all

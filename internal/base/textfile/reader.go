@@ -14,19 +14,19 @@ import (
 // NewReader returns the text of r in UTF-8, without its byte-order mark. Text that is not UTF-16 is
 // passed on as it is: the caller has to check whether it is UTF-8.
 func NewReader(r io.Reader) io.Reader {
-	return transform.NewReader(r, lossless{unicode.BOMOverride(transform.Nop)})
+	return transform.NewReader(r, strictDecoder{unicode.BOMOverride(transform.Nop)})
 }
 
 var errCorruptUTF16 = errors.New(
 	"the text is UTF-16, but has half a surrogate pair or ends in the middle of a character: save it as UTF-8")
 
-// lossless is a decoder that returns an error where it would replace corrupt UTF-16 with U+FFFD. That
+// strictDecoder returns an error where it would replace corrupt UTF-16 with U+FFFD. That
 // would silently change a key or a password.
-type lossless struct{ transform.Transformer }
+type strictDecoder struct{ transform.Transformer }
 
 // Transform implements transform.Transformer.
-func (l lossless) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
-	nDst, nSrc, err = l.Transformer.Transform(dst, src, atEOF)
+func (d strictDecoder) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	nDst, nSrc, err = d.Transformer.Transform(dst, src, atEOF)
 	text, replacement := dst[:nDst], []byte("\ufffd")
 	isUTF8 := bytes.HasSuffix(src[:nSrc], text)
 	if !isUTF8 && bytes.Count(text, replacement) > replacementsIn(src[:nSrc]) {
