@@ -113,7 +113,7 @@ func (d *Detector) KeepsWaiting(now time.Time, w OwnerWait, heardAt time.Time) b
 		return !d.hasFailedEarlier(now, w, heardAt)
 	case waited >= w.Deadline.Sub(now):
 		return false
-	case d.members[w.For].isLost: // the member may run a release without pings, so judge it by its other answers
+	case d.members[w.For].isLost: // a lost ping says nothing of the disk, so judge the member by its other answers
 		return now.Sub(heardAt) < w.ReadAfter
 	}
 	return !d.isSilent(now, w, heardAt) && !d.diskHangs(w)
