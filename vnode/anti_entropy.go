@@ -135,7 +135,7 @@ func (p *partition) heads(from ring.MemberID, m replica.Heads) error {
 	}
 	answer := replica.HeadsAnswer{Seen: p.history.Seen(), Heads: make([]replica.Head, len(m.Keys))}
 	for i, k := range m.Keys {
-		s, err := p.load(k)
+		s, err := p.batch.Load(k)
 		if records.IsCorrupt(err) {
 			answer.Heads[i].Bad = true
 			continue

@@ -73,12 +73,12 @@ type importItemError struct{ error }
 func (p *partition) importObject(
 	item replica.Item, incoming causal.Object, sourceKnown causal.Vector,
 ) (isChanged bool, _ error) {
-	s, err := p.load(item.Key)
+	s, err := p.batch.Load(item.Key)
 	if err != nil {
 		return false, err
 	}
 	if s.Object.Live() && p.view.IsIncrement(item.Key) {
-		if _, atAll, err := p.isFolded(s); err != nil {
+		if _, atAll, err := p.counters.IsFolded(s); err != nil {
 			return false, err
 		} else if !atAll {
 			// Keep the increment even if the other site has removed it, because an owner at this

@@ -55,7 +55,7 @@ func (p *partition) revert(m replica.Revert) error {
 		if err != nil {
 			return err
 		}
-		s, err := p.load(item.Key)
+		s, err := p.batch.Load(item.Key)
 		if err != nil {
 			return err
 		}

@@ -66,7 +66,7 @@ func (p *partition) digests(m replica.Digests) error {
 			digests[i] = have.Digest
 			continue
 		}
-		s, err := p.load(k)
+		s, err := p.batch.Load(k)
 		if err != nil && !records.IsFetching(err) {
 			return err
 		}

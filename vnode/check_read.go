@@ -33,7 +33,7 @@ func (p *partition) checkRecords(m replica.CheckTree) (answer replica.CheckAnswe
 		}
 		// The background read may have raced with a write of the key, so read the key again before counting
 		// it as corrupt.
-		if _, err := p.loadWhole(item.Key); records.IsCorrupt(err) {
+		if _, err := p.batch.LoadWhole(item.Key); records.IsCorrupt(err) {
 			answer.Corrupt++
 		} else if err != nil {
 			return answer, false, err

@@ -50,7 +50,7 @@ func (p *partition) knownWithCopy(m replica.Coordinate) ([]byte, error) {
 	if !m.Everywhere || !p.ownership.slot.isCopy || len(m.Write.Context.Own) == 0 {
 		return m.Known, nil
 	}
-	copied, err := p.loadWhole(m.Write.Key)
+	copied, err := p.batch.LoadWhole(m.Write.Key)
 	if records.IsCorrupt(err) { // the write does not depend on the copy
 		return m.Known, nil
 	}

@@ -51,7 +51,7 @@ func (p *partition) fetch(from ring.MemberID, m replica.Fetch) error {
 
 // loadEncoded returns the encoding of a whole object, or nil if there is none.
 func (p *partition) loadEncoded(k replica.Key) ([]byte, error) {
-	s, err := p.load(k)
+	s, err := p.batch.Load(k)
 	if err != nil {
 		return nil, err
 	}

@@ -1,45 +1,29 @@
 package vnode
 
 import (
-	"slices"
 	"time"
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/crdt"
+	"github.com/ringd/ringd/vnode/internal/counters"
 	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// The removal of tombstones also *folds* old exactly-once increments: it adds them to their
-// counter's sum, and removes them once every owner has that sum. An increment is old once this
-// vnode has merged every attempt of its request (see once.go). The tombstones of removed increments
-// are folded too. This has nothing to do with causal.Fold, which decides what a read shows.
-//
-// Only one vnode computes the sum of a counter's old increments: the first owner at the site that
-// is configured as the bucket type's home. Anti-entropy brings the sum to the other owners. If two
-// vnodes do compute a sum, the two sums are merged (see crdt.Folding).
-
-// awaitsFolding reports whether o, the object of k, is an exactly-once increment or a counter's
-// tombstone that records a removed amount. Such an object is removed by adding it to the counter's
-// sum ("folding"), not like an ordinary tombstone.
-func (p *partition) awaitsFolding(k replica.Key, o causal.Object) bool {
-	if !p.view.Types[k.Type].IsCounter {
-		return false
-	}
-	return crdt.HasRemoval(o) || (o.Live() && p.view.IsIncrement(k))
-}
+// This file stores the sums of counters' old exactly-once increments, and removes the increments
+// that the sums include. Package counters computes the sums, and explains folding.
 
 // reapFolded takes the next step toward removing s: it first adds s to the counter's sum of old
 // increments, and in a later call removes s, once all owners have that sum. Call it only if
-// awaitsFolding is true for s.
+// AwaitsFolding is true for s.
 func (p *partition) reapFolded(class int, s records.StoredObject, page *tombstoneGCProgress) (isRemoved bool, _ error) {
 	if p.ownership.slot.isCopy {
 		// Only owners add up increments. This member is no owner, and just holds a bucket type that is
 		// replicated to every member.
 		return false, nil
 	}
-	if s.Key == foldedKey(s.Key) {
+	if s.Key == counters.SumKey(s.Key) {
 		if s.Object.Live() {
 			return false, p.fold(class, s.Key, page)
 		}
@@ -49,7 +33,7 @@ func (p *partition) reapFolded(class int, s records.StoredObject, page *tombston
 	if err != nil || crdt.DrawnAt(name).After(p.closedByAll(class)) {
 		return false, err
 	}
-	switch here, atAll, err := p.isFolded(s); {
+	switch here, atAll, err := p.counters.IsFolded(s); {
 	case err != nil:
 		return false, err
 	case !here:
@@ -60,30 +44,6 @@ func (p *partition) reapFolded(class int, s records.StoredObject, page *tombston
 	return p.removeIfSeen(class, s)
 }
 
-// isFolded reports whether the increment s is included in its counter's sum. It returns two
-// answers: "here" for the sum at this vnode, and "atAll" for the sums at all owners, as far as this
-// vnode knows.
-func (p *partition) isFolded(s records.StoredObject) (here, atAll bool, _ error) {
-	_, name, err := crdt.CutObject(s.Key.Key)
-	if err != nil {
-		return false, false, err
-	}
-	record, err := p.batch.WithValues(s.Key, s.Object)
-	if err != nil {
-		return false, false, err
-	}
-	sum, err := p.loadWhole(foldedKey(s.Key))
-	if err != nil {
-		return false, false, err
-	}
-	var dots causal.Vector
-	for _, sibling := range sum.Siblings {
-		dots = dots.With(sibling.Dot)
-	}
-	here, err = crdt.IsFolded(sum.Siblings, name, record.Siblings)
-	return here, here && p.history.HaveAllSeen(p.view.Types[s.Key.Type].Class, s.Key, dots), err
-}
-
 // reapRemovedSum removes the tombstone of a counter's sum of old increments, once no increment
 // needs it. If the bucket type is shared with other sites, the tombstone stays, because
 // one of them may send the deleted increments again at any time.
@@ -91,28 +51,10 @@ func (p *partition) reapRemovedSum(class int, s records.StoredObject) (isRemoved
 	if p.view.Types[s.Key.Type].IsShared || p.ownership.isIncomplete {
 		return false, nil
 	}
-	if isNeeded, err := p.hasIncrementBefore(s); isNeeded || err != nil {
+	if isNeeded, err := p.counters.HasIncrementBefore(s); isNeeded || err != nil {
 		return false, err
 	}
 	return p.removeIfSeen(class, s)
-}
-
-// hasIncrementBefore reports whether a counter still has an increment from before its removal.
-// The argument removedSum is the tombstone of the counter's sum, which such an increment needs.
-// Increments sort by request time, so it is enough to check the first.
-//
-// A later increment is no reason to keep the tombstone. Another owner may have removed the tombstone
-// before that increment arrived. If this vnode kept it, that owner would seem to have lost a record.
-func (p *partition) hasIncrementBefore(removedSum records.StoredObject) (has bool, _ error) {
-	tombstones := removedSum.Object.Siblings
-	p.batch.Expect(1, p.batch.BytesMax)
-	err := p.counters.scanIncrements(counterOf(removedSum.Key), func(oldest string, o causal.Object) (bool, error) {
-		isLater := func(s causal.Sibling) bool { return !s.Time.Time().Before(crdt.DrawnAt(oldest)) }
-		isFolded, err := crdt.IsFolded(tombstones, oldest, o.Siblings) // in case a clock is wrong
-		has = isFolded || slices.ContainsFunc(tombstones, isLater)
-		return false, err
-	})
-	return has, err
 }
 
 // removeIfSeen removes s on two conditions: no change feed needs s, and every owner has merged the
@@ -131,20 +73,6 @@ func (p *partition) removeIfSeen(class int, s records.StoredObject) (isRemoved b
 	return true, nil
 }
 
-// awaitsOtherSites reports whether compacting the increments of k's counter into one sum has to
-// wait until this member has heard from the other sites since its start. The member may have been
-// restored from old disks, and another site may then hold a retry of an increment. Once the
-// increment is compacted, that retry can't be recognized as a duplicate.
-//
-// A counter with many increments does not wait, so that a site which is down can't make the counter
-// slow or full.
-func (p *partition) awaitsOtherSites(k replica.Key) (bool, error) {
-	if heard, isLinked := p.view.HeardUpTo[k.Type]; !isLinked || heard.After(p.view.Started) {
-		return false, nil
-	}
-	return p.mayPostponeFold(k)
-}
-
 // awaitsComparison reports whether folding has to wait until k's counter has been compared with the
 // other owners. The sum would otherwise replace increments that this vnode has silently lost. A vnode
 // that has verified its records (see verify.go) has lost none.
@@ -152,18 +80,12 @@ func (p *partition) awaitsComparison(k replica.Key) (bool, error) {
 	if p.trees.IsVerified() {
 		return false, nil
 	}
-	return p.mayPostponeFold(k)
-}
-
-// mayPostponeFold reports whether k's counter is far from its limit of increments.
-func (p *partition) mayPostponeFold(k replica.Key) (bool, error) {
-	c, err := p.counters.summary(k)
-	return c.increments < p.x.config.OnceRecordsMax/10, err
+	return p.counters.MayPostponeFold(k, p.x.config.OnceRecordsMax)
 }
 
 // fold stores the next sum of k's counter, or lists the counter in page if it has to be compared first.
 func (p *partition) fold(class int, k replica.Key, page *tombstoneGCProgress) error {
-	counter := counterOf(k)
+	counter := counters.Of(k)
 	if p.nothingToFold == counter {
 		return nil
 	}
@@ -207,37 +129,18 @@ func (p *partition) foldCompared(m replica.FoldCounter) error {
 	return p.respond(replica.ReapAnswer{Done: !isNew}, err)
 }
 
-// nextSum returns the sum of k's counter with about Config.FoldedPerStep more exactly-once increments,
-// whose request times are not after closed. The result isNew is false if there are none, or if this vnode is
-// not the one to add them now.
+// nextSum is like counters.Counters.NextSum, but finds nothing to add while the vnode lacks data.
 func (p *partition) nextSum(k replica.Key, closed time.Time) (sum causal.Sibling, isNew bool, _ error) {
-	slot, isOwner := p.view.Ring.SlotOf(p.id, p.view.Self)
-	if !isOwner || slot != 0 || p.ownership.isIncomplete || p.view.Types[k.Type].HomeElsewhere {
+	if p.ownership.isIncomplete {
 		return sum, false, nil
 	}
-	if waits, err := p.awaitsOtherSites(k); waits || err != nil {
-		return sum, false, err
-	}
-	before, err := p.loadWhole(foldedKey(k))
-	if err != nil {
-		return sum, false, err
-	}
-	folding, err := crdt.NewFolding(before.Siblings, p.history.Known(k), closed, p.x.config.FoldedPerStep)
-	if err != nil {
-		return sum, false, err
-	}
-	p.batch.Expect(p.x.config.FoldedPerStep, p.batch.BytesMax)
-	add := func(name string, o causal.Object) (bool, error) { return folding.Add(name, o.Siblings) }
-	if err := p.counters.scanIncrements(counterOf(k), add); err != nil {
-		return sum, false, err
-	}
-	sum, isNew = folding.Result()
-	return sum, isNew, nil
+	limits := counters.Limits{PerStep: p.x.config.FoldedPerStep, RecordsMax: p.x.config.OnceRecordsMax}
+	return p.counters.NextSum(k, closed, limits)
 }
 
 // saveSum stores the sum of k's counter under a new dot, like any other write.
 func (p *partition) saveSum(class int, k replica.Key, sum causal.Sibling) error {
-	before, err := p.load(foldedKey(k))
+	before, err := p.batch.Load(counters.SumKey(k))
 	if err != nil {
 		return err
 	}

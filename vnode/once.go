@@ -7,6 +7,8 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/crdt"
+	"github.com/ringd/ringd/vnode/internal/counters"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // The id of an exactly-once request is stored with its effect: in the sibling, later in
@@ -80,12 +82,12 @@ func (p *partition) checkRequestsKept(w replica.Write, before causal.Object) err
 		if err := p.awaitSummary(w.Key); err != nil {
 			return err
 		}
-		c, err := p.counters.summary(w.Key)
+		increments, err := p.counters.Increments(w.Key)
 		if err != nil {
 			return err
 		}
 		what = "the counter remembers"
-		kept = c.increments
+		kept = increments
 		limit = p.x.config.OnceRecordsMax
 	}
 	if kept < limit {
@@ -118,4 +120,16 @@ func (p *partition) closedByAll(class int) time.Time {
 		return time.Time{}
 	}
 	return p.history.ClosedByAll(class)
+}
+
+// awaitSummary computes the summary of k's counter in a shared job, so that concurrent increments
+// don't each read all of the counter's records.
+func (p *partition) awaitSummary(k replica.Key) error {
+	if p.counters.HasSummary(k) {
+		return nil
+	}
+	return p.x.runJob(p.id, "summary "+string(records.DataKey(p.id, counters.Of(k))), func() error {
+		_, err := p.counters.Increments(k)
+		return err
+	})
 }

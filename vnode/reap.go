@@ -149,7 +149,7 @@ func (p *partition) mergeTerms() {
 func (p *partition) reapKey(k replica.Key, page *tombstoneGCProgress) error {
 	answer := &page.answer
 	t, isKnown := p.view.Types[k.Type]
-	s, err := p.load(k)
+	s, err := p.batch.Load(k)
 	if records.IsFetching(err) {
 		return err
 	}
@@ -166,7 +166,7 @@ func (p *partition) reapKey(k replica.Key, page *tombstoneGCProgress) error {
 			return err
 		}
 	}
-	if p.awaitsFolding(k, s.Object) {
+	if p.counters.AwaitsFolding(k, s.Object) {
 		switch isRemoved, err := p.reapFolded(t.Class, s, page); {
 		case records.IsCorrupt(err):
 			// One of the counter's increments is corrupt. Report it and go on: a read or the next
@@ -265,7 +265,7 @@ func (p *partition) expired(m replica.Expired) error {
 		return err
 	}
 	for _, n := range notes {
-		s, err := p.load(n.key)
+		s, err := p.batch.Load(n.key)
 		if records.IsCorrupt(err) {
 			continue
 		}
@@ -287,7 +287,7 @@ func (p *partition) expired(m replica.Expired) error {
 // needsReaping reports whether reap has to look at o from time to time: o is deleted, or it is an
 // increment that has yet to be compacted into its counter's total.
 func (p *partition) needsReaping(k replica.Key, o causal.Object) bool {
-	return len(o.Context) > 0 && (!o.Live() || p.awaitsFolding(k, o))
+	return len(o.Context) > 0 && (!o.Live() || p.counters.AwaitsFolding(k, o))
 }
 
 // feedTombstoneGCResult is the result of the last tombstone cleanup for a bucket type with a change feed.

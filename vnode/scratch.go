@@ -18,14 +18,14 @@ type decodeBuffers struct {
 // decodeBuffers.sent, which stays in memory while the executor is idle.
 const scratchSentMax = 16 << 10
 
-// loadBriefly is like p.load, but decodes into reusable buffers. The caller must not keep any of
+// loadBriefly is like records.Batch.Load, but decodes into reusable buffers. The caller must not keep any of
 // the result beyond the current request, not even in an answer or in the batch. If keepsEncoded is
 // true, it may keep StoredObject.Encoded.
 func (p *partition) loadBriefly(k replica.Key, keepsEncoded bool) (records.StoredObject, error) {
 	x := p.x
 	s := records.StoredObject{Key: k, DiskKey: p.batch.DiskKey(k)}
 	if p.batch.Changes(s.DiskKey) {
-		return p.batch.Load(k, s.DiskKey)
+		return p.batch.LoadAt(k, s.DiskKey)
 	}
 	var isCached bool
 	if keepsEncoded {
@@ -35,12 +35,12 @@ func (p *partition) loadBriefly(k replica.Key, keepsEncoded bool) (records.Store
 		s.Encoded = x.scratch.record
 	}
 	if !isCached {
-		return p.batch.Load(k, s.DiskKey)
+		return p.batch.LoadAt(k, s.DiskKey)
 	}
 	var err error
 	x.scratch.stored, err = causal.DecodeObjectOver(s.Encoded, x.scratch.stored)
 	if err != nil {
-		return p.batch.Load(k, s.DiskKey) // Load reports the corruption
+		return p.batch.LoadAt(k, s.DiskKey) // Load reports the corruption
 	}
 	s.Object = x.scratch.stored
 	return s, nil

@@ -128,7 +128,7 @@ func (p *partition) applyVerdict(k replica.Key, v replica.Verdict) error {
 // removeSuspect removes the object of k, which failed verification after the loss of a disk block.
 // It treats the object as lost rather than deleted, so that the other owners can send it again.
 func (p *partition) removeSuspect(k replica.Key, key []byte) error {
-	s, err := p.batch.Load(k, key)
+	s, err := p.batch.LoadAt(k, key)
 	if records.IsCorrupt(err) {
 		if err := p.removeCorrupt(k); err != nil {
 			return err

@@ -96,7 +96,7 @@ func (p *partition) listUnsettled(m replica.Unsettled) error {
 			return err
 		}
 		for _, k := range old {
-			switch s, err := p.load(k); {
+			switch s, err := p.batch.Load(k); {
 			case err != nil && !records.IsCorrupt(err):
 				return err
 			case err == nil && replica.IsUnsettled(k, s.Object):

@@ -151,7 +151,7 @@ func (p *partition) beginWatch(id uint64) error {
 	v.incarnation = p.ownership.incarnation
 	v.nextRound = 0
 	for _, k := range unsettled {
-		s, err := p.load(k)
+		s, err := p.batch.Load(k)
 		if err != nil {
 			return err
 		}

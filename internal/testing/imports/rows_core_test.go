@@ -279,7 +279,7 @@ var coreRows = []row{
 			"vnode/internal/readset", "vnode/internal/scan", "ring/...", "replica/causal/...", "replica/crdt/...", "replica", "replica/register", "storage", "vnode/batch", "vnode/cache",
 			"vnode/internal/view", "vnode/internal/records", "vnode/internal/history", "vnode/internal/indexes", "vnode/internal/changelog",
 			"vnode/internal/hints", "vnode/internal/keylog", "vnode/internal/tree", "vnode/internal/versions", "internal/format/jsonpatch", "internal/format/mergepatch", "internal/format/term",
-			"vnode/internal/memberindex",
+			"vnode/internal/memberindex", "vnode/internal/counters",
 		},
 		outside: []string{xxhash},
 		tests:   []string{"internal/testing/vnodetest", "vnode/executor", "storage/pebblestore", pebble, "storage/simstore"},
@@ -360,6 +360,11 @@ var coreRows = []row{
 		why:    "hints lie apart from a vnode's objects, and of its other parts they know only the history",
 		within: []string{"ring", "replica/causal", "replica", "storage", "vnode/internal/records", "vnode/internal/view", "vnode/internal/history"},
 		tests:  []string{"vnode/internal/parttest"},
+	},
+	{
+		folder: "vnode/internal/counters", pure: true, std: pureBans,
+		why:    "counters only reads and computes: the vnode stores the sums",
+		within: []string{"replica/causal", "replica/crdt", "replica", "storage", "vnode/internal/records", "vnode/internal/view", "vnode/internal/history"},
 	},
 	{
 		folder: "vnode/internal/keylog", pure: true, std: pureBans,

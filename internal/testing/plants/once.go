@@ -65,8 +65,8 @@ var once = []Plant{
 		Name:    "records-dropped-before-their-sum-is-known",
 		Mistake: "an owner removes a record as soon as its own sum includes it, so an owner without that sum sees the record as deleted",
 		Edits: []Edit{{
-			File: "vnode/fold.go",
-			Old:  "p.history.HaveAllSeen(p.view.Types[s.Key.Type].Class, s.Key, dots)",
+			File: "vnode/internal/counters/fold.go",
+			Old:  "cs.history.HaveAllSeen(cs.view.Types[s.Key.Type].Class, s.Key, dots)",
 			New:  "len(dots) > 0",
 		}, {
 			File: "vnode/fold.go",

@@ -149,7 +149,7 @@ func (c *pageBuilder) readEntries(from, end causal.Dot) (isDone bool, err error)
 			return false, nil
 		}
 		if c.isWanted(e.key) && !slices.Contains(c.keys, e.key) {
-			s, err := c.batch.Load(e.key, c.batch.DiskKey(e.key))
+			s, err := c.batch.Load(e.key)
 			if records.IsFetching(err) {
 				c.prefetchRecords(entries[i+1:])
 			}

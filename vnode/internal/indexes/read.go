@@ -170,7 +170,7 @@ func (ix *Indexes) Scan(
 	for i, name := range names {
 		code, key, malformed := term.CutEntry(name)
 		k := replica.Key{Type: m.Type, Bucket: m.Bucket, Key: key}
-		s, err := ix.batch.Load(k, ix.batch.DiskKey(k))
+		s, err := ix.batch.Load(k)
 		if records.IsFetching(err) {
 			ix.prefetchRecords(m, names[i+1:])
 		}

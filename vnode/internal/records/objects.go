@@ -24,8 +24,20 @@ type StoredObject struct {
 	Encoded []byte
 }
 
-// Load returns the stored object of k. The argument diskKey is the DataKey of k.
-func (b *Batch) Load(k replica.Key, diskKey []byte) (StoredObject, error) {
+// Load returns the stored object of k.
+func (b *Batch) Load(k replica.Key) (StoredObject, error) { return b.LoadAt(k, b.DiskKey(k)) }
+
+// LoadWhole returns the object of k with all its values.
+func (b *Batch) LoadWhole(k replica.Key) (causal.Object, error) {
+	s, err := b.Load(k)
+	if err != nil {
+		return causal.Object{}, err
+	}
+	return b.WithValues(k, s.Object)
+}
+
+// LoadAt is like Load, for a caller that already has the DataKey of k (diskKey).
+func (b *Batch) LoadAt(k replica.Key, diskKey []byte) (StoredObject, error) {
 	encoded, found, err := b.Lookup(diskKey)
 	if err != nil || !found {
 		return StoredObject{Key: k, DiskKey: diskKey}, err

@@ -196,7 +196,7 @@ func (t *Trees) listQuickly(tr *leafHashes, m replica.Entries) (replica.EntriesA
 // Entry, so the key is not listed and stays in the combined hash of the unlisted keys
 // (EntriesAnswer.Rests).
 func (t *Trees) lookUp(class int, k replica.Key) (Entry, error) {
-	s, err := t.batch.Load(k, t.batch.DiskKey(k))
+	s, err := t.batch.Load(k)
 	if records.IsCorrupt(err) {
 		return Entry{}, nil
 	}

@@ -1,4 +1,4 @@
-package vnode
+package counters
 
 import (
 	"math/big"
@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
 	"github.com/ringd/ringd/vnode/internal/view"
 )
@@ -24,29 +25,37 @@ const (
 	sumMax = 1 << 61
 )
 
-// counterSummaries reads the exactly-once increments of a vnode's counters, and caches their summaries.
-type counterSummaries struct {
-	view  *view.View
-	batch *records.Batch
+// Counters reads the exactly-once increments of a vnode's counters, and caches their summaries.
+//
+// Invariant: a cached summary describes the increments that are stored, including those in the open batch.
+type Counters struct {
+	view    *view.View
+	batch   *records.Batch
+	history *history.History // read-only
 	// summaries has an entry for each counter that was written recently. It has at most summariesMax entries.
 	summaries map[replica.Key]incrementSummary
 }
 
 const summariesMax = 10_000
 
-// forget empties the cache of summaries.
-func (cs *counterSummaries) forget() { cs.summaries = nil }
+// New returns the counters of the vnode that writes to b.
+func New(v *view.View, b *records.Batch, h *history.History) *Counters {
+	return &Counters{view: v, batch: b, history: h}
+}
 
-// counterOf returns the key prefix that k shares with all other records of the same counter.
-func counterOf(k replica.Key) replica.Key {
+// Forget empties the cache of summaries.
+func (cs *Counters) Forget() { cs.summaries = nil }
+
+// Of returns the key prefix that k shares with all other records of the same counter.
+func Of(k replica.Key) replica.Key {
 	object, _, _ := crdt.CutObject(k.Key)
 	k.Key = string(crdt.AppendObject(nil, object))
 	return k
 }
 
-// foldedKey returns the key under which k's counter stores the sum of its old exactly-once increments (see fold.go).
-func foldedKey(k replica.Key) replica.Key {
-	folded := counterOf(k)
+// SumKey returns the key under which k's counter stores the sum of its old exactly-once increments (see fold.go).
+func SumKey(k replica.Key) replica.Key {
+	folded := Of(k)
 	folded.Key += string(crdt.Folded().Append(nil))
 	return folded
 }
@@ -76,8 +85,8 @@ func (c incrementSummary) with(o causal.Object, isAdded bool) (incrementSummary,
 }
 
 // summary returns the summary of the counter that k is a part of. If none is cached, it reads all increments.
-func (cs *counterSummaries) summary(k replica.Key) (incrementSummary, error) {
-	name := counterOf(k)
+func (cs *Counters) summary(k replica.Key) (incrementSummary, error) {
+	name := Of(k)
 	if c, ok := cs.summaries[name]; ok {
 		return c, nil
 	}
@@ -96,27 +105,26 @@ func (cs *counterSummaries) summary(k replica.Key) (incrementSummary, error) {
 	return c, nil
 }
 
-// awaitSummary computes the summary of k's counter in a shared job, so that concurrent increments
-// don't each read all of the counter's records.
-func (p *partition) awaitSummary(k replica.Key) error {
-	counter := counterOf(k)
-	if _, ok := p.counters.summaries[counter]; ok {
-		return nil
-	}
-	return p.x.runJob(p.id, "summary "+string(records.DataKey(p.id, counter)), func() error {
-		_, err := p.counters.summary(k)
-		return err
-	})
+// HasSummary reports whether the summary of k's counter is cached, so that Increments reads nothing.
+func (cs *Counters) HasSummary(k replica.Key) bool {
+	_, ok := cs.summaries[Of(k)]
+	return ok
 }
 
-// update adjusts the cached summary of a counter when the object of k changes. It does nothing
+// Increments returns how many exactly-once increments of k's counter still have their own records.
+func (cs *Counters) Increments(k replica.Key) (int, error) {
+	c, err := cs.summary(k)
+	return c.increments, err
+}
+
+// Update adjusts the cached summary of a counter when the object of k changes. It does nothing
 // unless k is an increment. The flag "was" says whether k had a record before the change, and the
 // flag "is" whether it has one afterwards.
-func (cs *counterSummaries) update(k replica.Key, before, after causal.Object, was, is bool) {
+func (cs *Counters) Update(k replica.Key, before, after causal.Object, was, is bool) {
 	if len(cs.summaries) == 0 || !cs.view.IsIncrement(k) {
 		return
 	}
-	name := counterOf(k)
+	name := Of(k)
 	c, ok := cs.summaries[name]
 	if !ok {
 		return
@@ -136,15 +144,15 @@ func (cs *counterSummaries) update(k replica.Key, before, after causal.Object, w
 
 // incrementsRange returns the range of storage keys that holds the exactly-once increments of the
 // given counter.
-func (cs *counterSummaries) incrementsRange(counter replica.Key) (lower, upper []byte) {
+func (cs *Counters) incrementsRange(counter replica.Key) (lower, upper []byte) {
 	_, upper = storage.ObjectsRange(uint32(cs.batch.ID), []byte(counter.Type),
 		[]byte(counter.Bucket), append([]byte(counter.Key), crdt.RecordPrefix...))
-	return storage.Successor(records.DataKey(cs.batch.ID, foldedKey(counter))), upper
+	return storage.Successor(records.DataKey(cs.batch.ID, SumKey(counter))), upper
 }
 
 // scanIncrements calls yield for each increment of a counter that still has its own record, in key
 // order, until yield returns false or an error.
-func (cs *counterSummaries) scanIncrements(
+func (cs *Counters) scanIncrements(
 	counter replica.Key, yield func(name string, o causal.Object) (bool, error),
 ) error {
 	lower, upper := cs.incrementsRange(counter)
@@ -171,11 +179,11 @@ func (cs *counterSummaries) scanIncrements(
 	return err
 }
 
-// checkCount returns a *replica.Error if an increment would take a counter out of the range of an
+// CheckOverflow returns a *replica.Error if an increment would take a counter out of the range of an
 // int64. Any other error comes from the disk. The first argument is the object that the increment w
 // changes.
-func (p *partition) checkCount(before causal.Object, w replica.Write) error {
-	isOnce := w.Once && p.view.IsIncrement(w.Key)
+func (cs *Counters) CheckOverflow(before causal.Object, w replica.Write) error {
+	isOnce := w.Once && cs.view.IsIncrement(w.Key)
 	if w.Delete || (!isOnce && w.Change != crdt.Increment) {
 		return nil
 	}
@@ -184,18 +192,18 @@ func (p *partition) checkCount(before causal.Object, w replica.Write) error {
 		return replica.Invalid("changes", "%v", err)
 	}
 	if isOnce {
-		if before, err = p.loadWhole(counterOf(w.Key)); err != nil {
+		if before, err = cs.batch.LoadWhole(Of(w.Key)); err != nil {
 			return err
 		}
 	}
-	count, err := crdt.Count(before, p.view.TimeReached.UnixMilli())
+	count, err := crdt.Count(before, cs.view.TimeReached.UnixMilli())
 	if err != nil {
 		return err
 	}
 	sum := count.Total()
 	fits := false
 	if isOnce {
-		limit, err := p.incrementsLimit(w.Key)
+		limit, err := cs.incrementsLimit(w.Key)
 		if err != nil {
 			return err
 		}
@@ -206,7 +214,7 @@ func (p *partition) checkCount(before causal.Object, w replica.Write) error {
 	if fits {
 		return nil
 	}
-	increments, err := p.sumOfIncrements(w.Key)
+	increments, err := cs.sumOfIncrements(w.Key)
 	if err != nil {
 		return err
 	}
@@ -230,12 +238,12 @@ func isWithin(n *big.Int, limit int64) bool { return n.CmpAbs(big.NewInt(limit))
 
 // incrementsLimit returns an upper bound for the absolute value of the sum of all exactly-once
 // increments of k's counter. That includes old increments, which no longer have their own records.
-func (p *partition) incrementsLimit(k replica.Key) (*big.Int, error) {
-	c, err := p.counters.summary(k)
+func (cs *Counters) incrementsLimit(k replica.Key) (*big.Int, error) {
+	c, err := cs.summary(k)
 	if err != nil {
 		return nil, err
 	}
-	folded, err := p.foldedSum(k)
+	folded, err := cs.foldedSum(k)
 	if err != nil {
 		return nil, err
 	}
@@ -244,8 +252,8 @@ func (p *partition) incrementsLimit(k replica.Key) (*big.Int, error) {
 }
 
 // foldedSum returns the stored sum of the old exactly-once increments of k's counter (see fold.go).
-func (p *partition) foldedSum(k replica.Key) (*crdt.Records, error) {
-	o, err := p.loadWhole(foldedKey(k))
+func (cs *Counters) foldedSum(k replica.Key) (*crdt.Records, error) {
+	o, err := cs.batch.LoadWhole(SumKey(k))
 	if err != nil {
 		return nil, err
 	}
@@ -256,15 +264,15 @@ func (p *partition) foldedSum(k replica.Key) (*crdt.Records, error) {
 // sumOfIncrements adds up the exactly-once increments of k's counter, including old ones that
 // survive only as a stored sum. It returns 0 for a counter inside a map, which has no such
 // increments.
-func (p *partition) sumOfIncrements(k replica.Key) (*big.Int, error) {
-	if !p.view.Types[k.Type].IsCounter {
+func (cs *Counters) sumOfIncrements(k replica.Key) (*big.Int, error) {
+	if !cs.view.Types[k.Type].IsCounter {
 		return new(big.Int), nil
 	}
-	sum, err := p.foldedSum(k)
+	sum, err := cs.foldedSum(k)
 	if err != nil {
 		return nil, err
 	}
-	err = p.counters.scanIncrements(counterOf(k), func(name string, o causal.Object) (bool, error) {
+	err = cs.scanIncrements(Of(k), func(name string, o causal.Object) (bool, error) {
 		return true, sum.Add(name, o.Siblings)
 	})
 	return sum.Total(), err
