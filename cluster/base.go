@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/ring"
@@ -24,7 +25,7 @@ type nodeBase struct {
 	// process is a random number, not 0, that tells this process from others with the same id.
 	process uint64
 
-	progress  *progressFile
+	progress  *datadir.ProgressTracker
 	positions positionTracker
 	// stateLost says why the member had no usable cluster state when the Node was created, although it
 	// belongs to a cluster.
@@ -68,11 +69,11 @@ type nodeBase struct {
 
 func newNodeBase(config Config, transport Transport) *nodeBase {
 	b := &nodeBase{
-		config: config, id: config.Dir.ID(), log: config.Logger, transport: transport, progress: loadProgress(config.Dir),
+		config: config, id: config.Dir.ID(), log: config.Logger, transport: transport, progress: datadir.LoadProgress(config.Dir),
 		failed: make(chan error, 1), wake: make(chan struct{}, 1), otherLog: make(chan struct{}, 1),
 		doubted: make(chan struct{}, 1), process: rand.Uint64() | 1,
 	}
-	b.positions.init(b.progress.get().Missed)
+	b.positions.init(b.progress.Get().Missed)
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	return b
 }

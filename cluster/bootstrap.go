@@ -30,5 +30,5 @@ func (f *bootstrapper) bootstrap() error {
 	if err := f.serve(s); err != nil {
 		return err
 	}
-	return f.config.Dir.setCluster(s.ClusterID, true)
+	return f.config.Dir.SetCluster(s.ClusterID, true)
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
@@ -57,18 +58,18 @@ type callRequest struct {
 	// It is set if the caller may create a cluster, or is still alone in a cluster that it created.
 	// The field Claims is true if the receiver's consent is to be binding, and false if the caller
 	// only asks whether the receiver would consent.
-	Founder *founderClaim `json:"founder,omitempty"`
-	Claims  bool          `json:"claims,omitempty"`
+	Founder *datadir.FounderClaim `json:"founder,omitempty"`
+	Claims  bool                  `json:"claims,omitempty"`
 	// State is the caller's state.
 	State json.RawMessage `json:"state,omitempty"`
 	// Known identifies the cluster state that the caller already has. If the receiver has the same
 	// state, it omits the state from its response.
-	Known *clusterStateID `json:"known,omitempty"`
+	Known *state.ID `json:"known,omitempty"`
 	// Served has the contentHash of the caller's state. If the receiver has another state of that version,
 	// it refuses the call.
-	Served *stateFingerprint `json:"served,omitempty"`
+	Served *state.Fingerprint `json:"served,omitempty"`
 	// VoteOn makes callState return a vote on that state, and nothing else.
-	VoteOn *clusterStateID `json:"vote_on,omitempty"`
+	VoteOn *state.ID `json:"vote_on,omitempty"`
 	// Forked is set in callFork if the caller knows that the log of its state has forked.
 	Forked bool `json:"forked,omitempty"`
 	// Confirmed makes callState fail unless the member confirms that it is the leader.
@@ -83,17 +84,6 @@ type callRequest struct {
 // carriesState reports whether a call of the given kind, or its answer, may contain a cluster state.
 func (q callRequest) carriesState(kind string) bool {
 	return q.VoteOn == nil && slices.Contains([]string{callJoin, callReturn, callState, callApply, callRecovered}, kind)
-}
-
-// clusterStateID identifies a state. No two states of a cluster have the same clusterStateID.
-type clusterStateID struct {
-	Generation uint64 `json:"generation"`
-	Version    uint64 `json:"version"`
-	Log        string `json:"log,omitempty"` // the name of the raft log; see state.State.Log
-}
-
-func stateIDOf(s *state.State) clusterStateID {
-	return clusterStateID{s.Ring.Epoch().Generation, s.Version, s.Log()}
 }
 
 // callResponse is the answer to a call. If Err is set, the other fields are empty.
@@ -156,7 +146,7 @@ func (b *nodeBase) ask(ctx context.Context, addr, kind string, q callRequest) (c
 	q.Process = b.process
 	if q.carriesState(kind) && b.State() != nil && !q.omitsServed {
 		served := b.hashedServed()
-		q.Served = &stateFingerprint{served.id, served.hash()}
+		q.Served = &state.Fingerprint{ID: served.id, Hash: served.hash()}
 	}
 	body, err := json.Marshal(q)
 	if err != nil {
@@ -241,7 +231,7 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (callRespon
 		}
 		if q.Founder != nil {
 			n.bootstrapper.addDiscovered(q.Founder.GRPC)
-			if err := n.config.Dir.sawCluster(q.Founder.GRPC); err != nil {
+			if err := n.config.Dir.SawCluster(q.Founder.GRPC); err != nil {
 				return callResponse{}, err
 			}
 		}
@@ -372,7 +362,7 @@ func (n *Node) report(q callRequest) (callResponse, error) {
 		a.Starts = heard
 		a.Nonce = ""
 	}
-	if q.Known == nil || *q.Known != stateIDOf(s) {
+	if q.Known == nil || *q.Known != state.IDOf(s) {
 		b, err := s.Encode()
 		if err != nil {
 			return callResponse{}, err

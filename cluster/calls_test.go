@@ -51,7 +51,7 @@ func TestRefusedCalls(t *testing.T) {
 		}
 	}
 	// A member that has saved a state, but not yet the id of its cluster, may still lose that state.
-	check(t, h.dir.setCluster("", false))
+	check(t, h.dir.SetCluster("", false))
 	refused(callJoin, callRequest{}, callError{Kind: replica.KindUnavailable})
 	refused(callClaim, callRequest{}, callError{Kind: replica.KindInvalid, Field: "founder"})
 }
@@ -72,7 +72,7 @@ func TestAnswerContents(t *testing.T) {
 	own := recoveredBy(base, 2)
 	h.adopt(own)
 	for i, known := range []*state.State{own, base, after(base, create("b")), recoveredBy(base, 1), after(own, create("b"))} {
-		wantEqual(t, fmt.Sprint("state sent to caller ", i), h.handle(callState, callRequest{Known: new(stateIDOf(known))}).State != nil, known != own)
+		wantEqual(t, fmt.Sprint("state sent to caller ", i), h.handle(callState, callRequest{Known: new(state.IDOf(known))}).State != nil, known != own)
 	}
 	for heard, want := range []state.StartRecord{{Count: 1, Nonce: "nonce"}, {Count: 1, Nonce: "nonce"}, {Count: 2}} {
 		h.transport.mu.heard = map[ring.MemberID]uint64{memberID(1): uint64(heard)}

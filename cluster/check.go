@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/event"
 )
@@ -13,20 +12,10 @@ import (
 
 var errNoCluster = errors.New("the data directory belongs to no cluster yet: use --bootstrap to begin one, --join ADDRESS to join one, or --bootstrap-expect N with --join to form one with others")
 
-// ReadDir is a read-only OpenDir: it neither creates nor locks the directory. A Node that uses the
-// result supports only Check and State. The result must not be closed.
-func ReadDir(path, name string) (*Dir, error) {
-	d := &Dir{path: path}
-	if err := datadir.CheckOwner(path); err != nil {
-		return d, err
-	}
-	return d, d.load(name, func(string, any) error { return nil })
-}
-
 // Check is a dry run of Start: it returns the errors that can be found from the member's settings
 // and data directory alone. It logs the settings that Start would ignore, and changes nothing.
 func (n *Node) Check() error {
-	if err := n.config.Dir.checkNotMarked(); err != nil {
+	if err := n.config.Dir.CheckNotMarked(); err != nil {
 		return err
 	}
 	switch {

@@ -31,7 +31,7 @@ func TestAgreementToAClaim(t *testing.T) {
 		{"the rival's third claim", 2, 11, true, true},
 	} {
 		check(t, h.prepare(joining("other:1")))
-		a := h.handle(callClaim, callRequest{From: memberID(step.from), Founder: &founderClaim{Number: step.number}, Claims: step.claims})
+		a := h.handle(callClaim, callRequest{From: memberID(step.from), Founder: &datadir.FounderClaim{Number: step.number}, Claims: step.claims})
 		wantEqual(t, step.what, a, callResponse{From: h.node.ID(), Yields: step.yields})
 		h.stop()
 	}
@@ -41,7 +41,7 @@ func TestAgreementToAClaim(t *testing.T) {
 func TestCandidateYields(t *testing.T) {
 	h := newHost(t, newFakeNet(), "empty")
 	ask := func(from ring.MemberID, partitions, replicas int) callResponse {
-		return h.handle(callClaim, callRequest{From: from, Claims: true, Founder: &founderClaim{Partitions: partitions, Replicas: replicas}})
+		return h.handle(callClaim, callRequest{From: from, Claims: true, Founder: &datadir.FounderClaim{Partitions: partitions, Replicas: replicas}})
 	}
 	check(t, h.prepare(begin))
 	wantEqual(t, "yields without --join", ask(memberID(1), 16, 3).Yields, false)
@@ -69,7 +69,7 @@ func TestWhenACandidateFounds(t *testing.T) {
 			return yields(ctx, kind, q)
 		}
 	}
-	claimOfB := callRequest{From: memberID(2), Claims: true, Founder: &founderClaim{GRPC: "b:1", Partitions: 16, Replicas: 3}}
+	claimOfB := callRequest{From: memberID(2), Claims: true, Founder: &datadir.FounderClaim{GRPC: "b:1", Partitions: 16, Replicas: 3}}
 	for name, c := range map[string]struct {
 		b      []script
 		after  time.Duration
@@ -84,14 +84,14 @@ func TestWhenACandidateFounds(t *testing.T) {
 		"one misses the claim":           {append(slices.Repeat([]script{neverAnswers}, 5), yields, disconnects, objects), never, 1},
 		"a late objection":               {append(slices.Repeat([]script{neverAnswers}, 5), disconnects, objects), never, 1},
 		"a cluster appears":              {[]script{yields, ofOtherCluster}, never, 1},
-		"a cluster is announced":         {[]script{yields, meanwhile(callState, callRequest{Founder: &founderClaim{GRPC: "c:1"}}), yields}, never, 1},
+		"a cluster is announced":         {[]script{yields, meanwhile(callState, callRequest{Founder: &datadir.FounderClaim{GRPC: "c:1"}}), yields}, never, 1},
 		"it agreed to another claim":     {[]script{meanwhile(callClaim, claimOfB), yields, disconnects}, never, 0},
 		"that claimant lost its disk":    {[]script{meanwhile(callClaim, claimOfB), answers(callResponse{From: memberID(3), Yields: true})}, 0, 1},
 	} {
 		virtually(t, name, func(t *testing.T) {
 			h = newHost(t, newFakeNet(), "candidate")
 			check(t, h.prepare(begin, joining("a:1", "alias:1", "b:1"), func(c *Config) { c.BootstrapWait = wait }))
-			must(h.dir.claim(h.addr)) // left by a process that crashed
+			must(h.dir.Claim(h.addr)) // left by a process that crashed
 			h.net.mu.hosts["alias:1"] = h.transport
 			var lastClaim uint64 = 1
 			h.net.play("a:1", func(_ context.Context, _ string, q callRequest) (callResponse, error) {
@@ -107,7 +107,7 @@ func TestWhenACandidateFounds(t *testing.T) {
 				t.Errorf("founds: %v after %v, %v", founds, took, err)
 			}
 			wantEqual(t, "claims", lastClaim-1, c.claims)
-			wantEqual(t, "its own claim stands", h.dir.identity().Founder.ID == h.node.ID(), founds)
+			wantEqual(t, "its own claim stands", h.dir.Founder().ID == h.node.ID(), founds)
 		})
 	}
 }

@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
@@ -39,32 +36,9 @@ type memberProcess struct {
 func (sc *startRecorder) checkNotRunningElsewhere(ctx context.Context) error {
 	self := memberProcess{Member: sc.id, Process: sc.process, GRPC: sc.config.GRPC}
 	if err := sc.checkOnlyProcess(ctx, self, sc.State().Members[sc.id].GRPC, callTimeout); err != nil {
-		return sc.config.Dir.markDuplicate(err)
+		return sc.config.Dir.MarkDuplicate(err)
 	}
 	return nil
-}
-
-// markDuplicate records that the directory's member runs elsewhere, and returns the error with which
-// this and all later starts end. Otherwise a service manager would try again until the original is down.
-func (d *Dir) markDuplicate(refusal error) error {
-	if err := replaceFile(d.Path(datadir.DuplicateFile), []byte(refusal.Error())); err != nil {
-		return errors.Join(refusal, err)
-	}
-	return d.checkNotMarked()
-}
-
-// checkNotMarked returns an error if markDuplicate has marked the directory.
-func (d *Dir) checkNotMarked() error {
-	path := d.Path(datadir.DuplicateFile)
-	refusal, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return replica.Errorf(replica.KindPrecondition,
-		"%s; this directory starts no more unless you stop that process for good, and remove %s", refusal, path)
 }
 
 // checkCallerIsNoCopy returns an error if the call could change this member's addresses or state, and
@@ -107,7 +81,7 @@ func (b *nodeBase) checkOnlyProcess(ctx context.Context, p memberProcess, addr s
 // checkNotDisplaced asks the member at addr, and returns an error if a later start of this member has
 // been recorded at another address. That happens if a copy starts while its original is paused or isolated.
 func (b *nodeBase) checkNotDisplaced(addr string) error {
-	a, err := b.ask(b.ctx, addr, callState, callRequest{Known: new(stateIDOf(b.State()))})
+	a, err := b.ask(b.ctx, addr, callState, callRequest{Known: new(state.IDOf(b.State()))})
 	if _, hasLeader := leaderIn(a.Roles); err != nil || !hasLeader {
 		return nil
 	}
@@ -116,7 +90,7 @@ func (b *nodeBase) checkNotDisplaced(addr string) error {
 		return nil
 	}
 	m := s.Members[b.id]
-	if _, err := b.config.Dir.starts().Learn(m.Starts, m.Nonce); err != nil && m.GRPC != b.config.GRPC {
+	if _, err := b.config.Dir.Starts().Learn(m.Starts, m.Nonce); err != nil && m.GRPC != b.config.GRPC {
 		return fmt.Errorf("another process has taken this member's place, at %s: %w", m.GRPC, err)
 	}
 	return nil

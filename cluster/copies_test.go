@@ -28,8 +28,8 @@ func copyOf(t *testing.T, h *host, options ...func(*Config)) *host {
 	copyDir(t, h.path, copied.path)
 	h.start(options...)
 	h.started()
-	dir := must(OpenDir(copied.path, h.name))
-	check(t, dir.setStarts(h.dir.starts()))
+	dir := must(datadir.Open(copied.path, h.name))
+	check(t, dir.SetStarts(h.dir.Starts()))
 	check(t, dir.Close())
 	return copied
 }
@@ -99,7 +99,7 @@ func TestCopyOfARunningMemberIsRefused(t *testing.T) {
 func TestCopyWithTheOriginalsAddressIsRefused(t *testing.T) {
 	t.Parallel()
 	original := newCluster(t, newFakeNet(), 1)[0]
-	dir := must(OpenDir(copyOf(t, original).path, original.name))
+	dir := must(datadir.Open(copyOf(t, original).path, original.name))
 	defer dir.Close()
 	config := original.node.config
 	config.Dir = dir

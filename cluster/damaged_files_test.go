@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"log/slog"
 	"maps"
@@ -225,20 +224,4 @@ func TestLostStateDoesNotGoBack(t *testing.T) {
 		check(t, h.node.starts.returnToCluster(t.Context()))
 		wantEqual(t, "version", h.node.State().Version, last.Version)
 	})
-}
-
-// TestFlippedBitsInJSONFiles checks that each flipped bit is found or changes nothing, in both forms of checksum.
-func TestFlippedBitsInJSONFiles(t *testing.T) {
-	object := []byte(`{"store":"1234"}`)
-	for _, good := range [][]byte{datadir.WithChecksumField(object), datadir.WithChecksumLine(object)} {
-		check(t, datadir.Verify(good))
-		for bit := range 8 * len(good) {
-			bad := bytes.Clone(good)
-			bad[bit/8] ^= 1 << (bit % 8)
-			var got storeID
-			if datadir.Verify(bad) == nil && json.NewDecoder(bytes.NewReader(bad)).Decode(&got) == nil {
-				wantEqual(t, string(bad), got.Store, "1234")
-			}
-		}
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
 )
@@ -85,11 +86,11 @@ func TestAgreementOutlastsAnAddress(t *testing.T) {
 	h := newHost(t, newFakeNet(), "empty")
 	check(t, h.prepare(expecting(3, "all:1")))
 	agrees := func(id byte, name string) bool {
-		c := founderClaim{GRPC: "a:1", Partitions: 16, Replicas: 3, Expect: 3, Name: name}
+		c := datadir.FounderClaim{GRPC: "a:1", Partitions: 16, Replicas: 3, Expect: 3, Name: name}
 		return h.handle(callClaim, callRequest{From: memberID(id), Claims: true, Founder: &c}).Yields
 	}
 	wantEqual(t, "agrees to the first claim", agrees(1, "first"), true)
-	check(t, h.dir.lostFounder(map[string]ring.MemberID{"a:1": memberID(2)}))
+	check(t, h.dir.LostFounder(map[string]ring.MemberID{"a:1": memberID(2)}))
 	wantEqual(t, "agrees to another member at that address", agrees(2, "second"), false)
 	wantEqual(t, "agrees to the emptied claimant", agrees(3, "first"), true)
 }

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -30,25 +29,6 @@ func TestStateFileOfAnotherTimeOrClusterIsNotServed(t *testing.T) {
 	mustSay(t, h.prepare(), "has the state of cluster another")
 }
 
-// Wrong progress would make the member discard an intact log.
-func TestOnlyIntactProgressOfTheMemberCounts(t *testing.T) {
-	h := idleHost(t)
-	own := h.node.progress.get()
-	foreign := own
-	foreign.Member = memberID(1)
-	for name, c := range map[string]struct {
-		content []byte
-		counts  bool
-	}{
-		"its own":            {own.encode(), true},
-		"another member's":   {foreign.encode(), false},
-		"without a checksum": {must(json.Marshal(own)), false},
-	} {
-		check(t, os.WriteFile(h.dir.Path(datadir.ProgressFile), c.content, 0o600))
-		wantEqual(t, name, loadProgress(h.dir).get().State == own.State, c.counts)
-	}
-}
-
 // writeLog gives the member a log that begins with its state, and goes on with the commands.
 func (h *host) writeLog(commands ...state.Command) *logStorage {
 	storage := must(newLogStorage(h.node.nodeBase, ""))
@@ -66,12 +46,12 @@ func TestLogThatContradictsTheProgressIsDamaged(t *testing.T) {
 	storage := h.writeLog()
 	check(t, must(storage.findDamage()))
 	noted := storage.noted()
-	for words, change := range map[string]func(*logSummary){
-		"has discarded":         func(s *logSummary) { s.Discards++; s.Transaction-- },
-		"ends with transaction": func(s *logSummary) { s.Transaction++ },
-		"its term":              func(s *logSummary) { s.Term++ },
+	for words, change := range map[string]func(*datadir.LogSummary){
+		"has discarded":         func(s *datadir.LogSummary) { s.Discards++; s.Transaction-- },
+		"ends with transaction": func(s *datadir.LogSummary) { s.Transaction++ },
+		"its term":              func(s *datadir.LogSummary) { s.Term++ },
 	} {
-		h.node.progress.advance(func(p *progress) {
+		h.node.progress.Advance(func(p *datadir.Progress) {
 			p.Log = noted
 			change(&p.Log)
 		})
@@ -82,7 +62,7 @@ func TestLogThatContradictsTheProgressIsDamaged(t *testing.T) {
 func TestEmptyLogOfAStartedMemberIsDamaged(t *testing.T) {
 	h := idleHost(t)
 	storage := must(newLogStorage(h.node.nodeBase, ""))
-	check(t, errors.Join(createLogFile(storage.filePath(), nil), h.dir.setStarts(state.StartRecord{Count: 1})))
+	check(t, errors.Join(createLogFile(storage.filePath(), nil), h.dir.SetStarts(state.StartRecord{Count: 1})))
 	mustSay(t, must(storage.findDamage()), "is empty")
 }
 
@@ -140,7 +120,7 @@ func TestWhenTheLogProvesALostState(t *testing.T) {
 		h := idleHost(t)
 		h.writeLog(create(c.second), create("c"))
 		h.adopt(after(h.node.State(), create("b")))
-		h.node.progress.advance(func(p *progress) { p.Log.Transaction += uint64(c.noted) })
+		h.node.progress.Advance(func(p *datadir.Progress) { p.Log.Transaction += uint64(c.noted) })
 		s, isProven, err := h.node.consensus.replayLog()
 		check(t, err)
 		wantEqual(t, name, isProven, c.isProven)
@@ -151,7 +131,7 @@ func TestWhenTheLogProvesALostState(t *testing.T) {
 func TestLostStateComesFromNoOutdatedLog(t *testing.T) {
 	for name, outdate := range map[string]func(*host){
 		"the log lacks the last state": func(h *host) { h.adopt(after(h.node.State(), create("b"))) },
-		"the log is an older copy":     func(h *host) { h.node.progress.advance(func(p *progress) { p.Log.Transaction++ }) },
+		"the log is an older copy":     func(h *host) { h.node.progress.Advance(func(p *datadir.Progress) { p.Log.Transaction++ }) },
 	} {
 		virtually(t, name, func(t *testing.T) {
 			h := idleHost(t)

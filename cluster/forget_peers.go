@@ -3,6 +3,7 @@ package cluster
 import (
 	"slices"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
 )
@@ -40,7 +41,7 @@ func (g *gossip) forgetDeparted(s *state.State, roles map[ring.MemberID]string) 
 
 // departedPeers returns the peers that were removed from the cluster. A peer that s does not know at
 // all may have joined since, so strangersMax of those don't count as departed.
-func departedPeers(peers map[ring.MemberID]Peer, s *state.State) []ring.MemberID {
+func departedPeers(peers map[ring.MemberID]datadir.Peer, s *state.State) []ring.MemberID {
 	var removed, unknown []ring.MemberID
 	for id := range peers {
 		if s.Removed[id] {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
 )
@@ -23,16 +24,16 @@ func addGateway(n byte, services ...string) state.Command {
 func TestDepartedPeersAreForgotten(t *testing.T) {
 	h := idleHost(t, gateway)
 	s := h.node.State()
-	known := map[ring.MemberID]Peer{memberID(1): {GRPC: "member:1"}}
+	known := map[ring.MemberID]datadir.Peer{memberID(1): {GRPC: "member:1"}}
 	for n := byte(10); n < 13; n++ {
 		s = after(s, addGateway(n), removeMember(memberID(n)))
-		known[memberID(n)] = Peer{GRPC: "removed:1"}
+		known[memberID(n)] = datadir.Peer{GRPC: "removed:1"}
 	}
 	for n := range byte(strangersMax + 5) {
-		known[memberID(100+n)] = Peer{GRPC: "unknown:1"}
+		known[memberID(100+n)] = datadir.Peer{GRPC: "unknown:1"}
 	}
 	h.adopt(s)
-	check(t, h.dir.setPeers(known))
+	check(t, h.dir.SetPeers(known))
 	check(t, h.node.peers.open(0))
 	h.node.consensus.setRolesHeard(map[ring.MemberID]string{memberID(10): "voter"})
 	g := h.node.peers.gossip.Load()
@@ -42,7 +43,7 @@ func TestDepartedPeersAreForgotten(t *testing.T) {
 	saved := func() map[string]int {
 		h.node.peers.save()
 		counts := make(map[string]int)
-		for _, p := range must(h.dir.peers()) {
+		for _, p := range must(h.dir.Peers()) {
 			counts[p.GRPC]++
 		}
 		return counts

@@ -81,7 +81,7 @@ func (cs *consensus) committedState() (_ *state.State, isLeader bool) {
 // or bring the generation that has ended it.
 func (b *nodeBase) askAboutFork(ctx context.Context, addr string) error {
 	served := b.hashedServed()
-	q := callRequest{Served: &stateFingerprint{served.id, served.hash()}, Forked: b.hasForked(served.State)}
+	q := callRequest{Served: &state.Fingerprint{ID: served.id, Hash: served.hash()}, Forked: b.hasForked(served.State)}
 	a, err := b.ask(ctx, addr, callFork, q)
 	if err != nil {
 		return err
@@ -108,7 +108,7 @@ func (b *nodeBase) answerAboutFork(q callRequest) (callResponse, error) {
 		if q.Forked && !isGatewayIn(s, q.From) {
 			b.noteFork(s)
 		}
-		own, _ := b.ownState(q.Served.clusterStateID)
+		own, _ := b.ownState(q.Served.ID)
 		if own == nil || own.hash() == q.Served.Hash || s == b.unchecked {
 			return callResponse{}, nil
 		}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
@@ -26,7 +27,7 @@ func knows(n byte, states ...*state.State) script {
 			a.State = must(states[len(states)-1].Encode())
 		}
 		for _, s := range states {
-			if q.VoteOn != nil && *q.VoteOn == stateIDOf(s) {
+			if q.VoteOn != nil && *q.VoteOn == state.IDOf(s) {
 				a.Vote = stateVote{Hash: contentHash(s), IsLogged: true}
 			}
 		}
@@ -47,7 +48,7 @@ func TestEachSourceRevealsAFork(t *testing.T) {
 		"an entry":             func(h *host, _ *state.State) { _ = h.applyEntry(create("c")) },
 		"a snapshot":           func(h *host, s *state.State) { _ = h.restore(s) },
 		"another member": func(h *host, s *state.State) {
-			h.handle(callFork, callRequest{Served: &stateFingerprint{stateIDOf(s), contentHash(s)}, Forked: true})
+			h.handle(callFork, callRequest{Served: &state.Fingerprint{ID: state.IDOf(s), Hash: contentHash(s)}, Forked: true})
 		},
 	} {
 		h := idleHost(t)
@@ -106,7 +107,7 @@ func TestWhenALeaderEndsAFork(t *testing.T) {
 		"no fork is known":         {func(*host) {}, forkRoundsMax, false},
 		"its log has an entry that it can't apply": {func(h *host) {
 			noteFork(h)
-			h.node.consensus.cannotFollow.Store(&errLaterState)
+			h.node.consensus.cannotFollow.Store(&datadir.ErrLaterState)
 		}, forkRoundsMax, false},
 		"its log contradicts its state": {func(h *host) {
 			h.adopt(withWrongSeed(after(h.node.State(), create("a"))))

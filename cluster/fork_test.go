@@ -134,7 +134,7 @@ func TestFileWithoutChecksumProvesNoForkToOthers(t *testing.T) {
 	h.stop()
 	check(t, os.WriteFile(h.dir.Path(datadir.StateFile), must(s.Encode()), 0o600))
 	check(t, h.prepare())
-	a := h.handle(callFork, callRequest{Served: &stateFingerprint{stateIDOf(s), "another"}})
+	a := h.handle(callFork, callRequest{Served: &state.Fingerprint{ID: state.IDOf(s), Hash: "another"}})
 	wantEqual(t, "an empty answer", a.Err == nil && a.State == nil, true)
 }
 

@@ -79,7 +79,7 @@ func (f *bootstrapper) beginOrJoin(ctx context.Context) error {
 
 // becomeFounder returns true once this member may create a cluster, and false once there is a cluster to join.
 func (f *bootstrapper) becomeFounder(ctx context.Context) (bool, error) {
-	if err := f.config.Dir.withdraw(); err != nil {
+	if err := f.config.Dir.Withdraw(); err != nil {
 		return false, err
 	}
 	began := clock.Now()
@@ -87,7 +87,7 @@ func (f *bootstrapper) becomeFounder(ctx context.Context) (bool, error) {
 	for {
 		waited := clock.Now().Sub(quiet)
 		p := f.poll(ctx, false)
-		if err := f.config.Dir.lostFounder(p.empty); err != nil {
+		if err := f.config.Dir.LostFounder(p.empty); err != nil {
 			return false, err
 		}
 		if p.rival != "" {
@@ -102,7 +102,7 @@ func (f *bootstrapper) becomeFounder(ctx context.Context) (bool, error) {
 		}
 		switch {
 		case p.cluster != "":
-			return false, f.config.Dir.sawCluster(p.cluster)
+			return false, f.config.Dir.SawCluster(p.cluster)
 		case p.refused != nil:
 			return false, p.refused
 		}
@@ -111,7 +111,7 @@ func (f *bootstrapper) becomeFounder(ctx context.Context) (bool, error) {
 			return false, fmt.Errorf("the member at %s began a cluster, or was chosen to begin one, and can't be joined within %v: check that it is running and can be reached from here; if it is permanently lost, start one member with --bootstrap and without --join",
 				p.rival, took.Round(time.Second))
 		}
-		f.waitFor(p.describeWait(f.config.Dir.identity().Founder), p.describeSilent())
+		f.waitFor(p.describeWait(f.config.Dir.Founder()), p.describeSilent())
 		if !clock.Sleep(ctx, pollPause(took)) {
 			return false, ctx.Err()
 		}
@@ -136,18 +136,18 @@ func (f *bootstrapper) claimToFound(
 	ctx context.Context, p founderPollResult, waited time.Duration,
 ) (founderPollResult, bool, error) {
 	d := f.config.Dir
-	if ok, err := d.claim(f.config.GRPC); err != nil || !ok {
-		p.rival = d.identity().Founder.GRPC
+	if ok, err := d.Claim(f.config.GRPC); err != nil || !ok {
+		p.rival = d.Founder().GRPC
 		return p, false, err
 	}
 	answers := f.poll(ctx, true)
-	stands := d.identity().Founder.ID == f.id
+	stands := d.Founder().ID == f.id
 	if ctx.Err() == nil && stands && len(answers.yield) >= len(p.yield) &&
 		answers.mayFound(waited, f.config.BootstrapWait) {
 		f.logFounding(answers)
 		return answers, true, nil
 	}
-	return answers, false, d.withdraw()
+	return answers, false, d.Withdraw()
 }
 
 // logFounding logs why this member creates a cluster.

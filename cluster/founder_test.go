@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
 )
@@ -79,14 +80,14 @@ func (f *emptyNet) within(most time.Duration) time.Duration {
 type emptyHost struct {
 	transport emptyTransport
 	path      string
-	dir       *Dir
+	dir       *datadir.Dir
 	expect    int // if above 0, the member has --bootstrap-expect instead of --bootstrap
 }
 
 // run starts the member and reports whether it begins a cluster. A life ends it, unless that is 0.
 func (h *emptyHost) run(life time.Duration) (bool, error) {
 	var err error
-	if h.dir, err = OpenDir(h.path, filepath.Base(h.path)); err != nil {
+	if h.dir, err = datadir.Open(h.path, filepath.Base(h.path)); err != nil {
 		return false, err
 	}
 	grpc := h.transport.addr

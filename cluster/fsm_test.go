@@ -39,7 +39,7 @@ func TestLogBehindTheServedState(t *testing.T) {
 	wantEqual(t, "reported", reported, s.Version+1)
 	wantEqual(t, "snapshot", h.snapshotVersion(), s.Version+1)
 	wantEqual(t, "served", h.node.State().Version, s.Version+2)
-	wantEqual(t, "saved", must(state.Decode(must(h.dir.readBytes(datadir.StateFile)))).Version, s.Version+2)
+	wantEqual(t, "saved", must(state.Decode(must(h.dir.ReadBytes(datadir.StateFile)))).Version, s.Version+2)
 
 	// After a recovery, a command of the old log has no effect, so it must not be acknowledged.
 	h.adopt(recoveredBy(s, 1))

@@ -29,7 +29,7 @@ func (n *Node) checkRole() error {
 		return nil
 	}
 	return fmt.Errorf("the data directory %s belongs to a %s member: a member keeps its role; start it with --role %s, or start a %s with an empty directory, under another name",
-		n.config.Dir.path, m.Role, m.Role, n.config.Role)
+		n.config.Dir.Root(), m.Role, m.Role, n.config.Role)
 }
 
 // gatewayFollower is the part of a Node that polls storage members for the cluster state. It runs
@@ -61,9 +61,9 @@ func (n *Node) RemovalWitness() string {
 	return ""
 }
 
-// withRejoinAddress returns the configuration with the address of Dir.ResetToJoin among those of --join.
+// withRejoinAddress returns the configuration with the address of datadir.Dir.ResetToJoin among those of --join.
 func withRejoinAddress(config Config) Config {
-	if addr := config.Dir.identity().RejoinAt; addr != "" && !slices.Contains(config.Join, addr) {
+	if addr := config.Dir.RejoinAt(); addr != "" && !slices.Contains(config.Join, addr) {
 		config.Join = slices.Concat([]string{addr}, config.Join)
 	}
 	return config

@@ -14,7 +14,7 @@ import (
 // gateway. A gateway whose state does not lead to the leader's joins again, as a new member.
 
 // ErrGatewayOutdated is returned by Node.Start, or delivered by Node.Failed, if the directory of a
-// gateway does not match the cluster. The gateway may join again; see Dir.ResetToJoin.
+// gateway does not match the cluster. The gateway may join again; see datadir.Dir.ResetToJoin.
 var ErrGatewayOutdated = errors.New("this gateway's directory does not match the cluster state: start it again with --join, and it joins anew")
 
 // isGatewayIn reports whether s lists the given member as a gateway.
@@ -37,7 +37,7 @@ func (f *gatewayFollower) mayFollow(own, s *state.State) bool {
 	if _, isMember := s.Members[f.id]; !isMember || own.VoidsLog(s.Log()) {
 		return false
 	}
-	if stateIDOf(own) == stateIDOf(s) {
+	if state.IDOf(own) == state.IDOf(s) {
 		return newHashedState(own).equals(newHashedState(s))
 	}
 	return s.NewerThan(own) && !haveForked(own, s)
@@ -47,7 +47,7 @@ func (f *gatewayFollower) mayFollow(own, s *state.State) bool {
 // Otherwise the leader decides, and the error may be ErrGatewayOutdated. pollAt returns the raft roles.
 func (f *gatewayFollower) pollAt(addr string) (map[ring.MemberID]string, error) {
 	own := f.State()
-	a, err := f.ask(f.ctx, addr, callState, callRequest{Known: new(stateIDOf(own))})
+	a, err := f.ask(f.ctx, addr, callState, callRequest{Known: new(state.IDOf(own))})
 	if isStateHashRefusal(err) {
 		a, err = f.ask(f.ctx, addr, callState, callRequest{omitsServed: true})
 	}

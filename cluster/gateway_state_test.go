@@ -54,8 +54,8 @@ func TestGatewaysDirectoryDecidesNothing(t *testing.T) {
 			wrong := change(directory{front.node.State(), front.node.Starts()}, storage.node.ID())
 			front.stop()
 			check(t, front.prepare(gateway))
-			check(t, replaceFile(front.dir.Path(datadir.StateFile), datadir.WithChecksumLine(must(wrong.state.Encode()))))
-			check(t, front.dir.setStarts(state.StartRecord{Count: wrong.starts}))
+			check(t, datadir.ReplaceFile(front.dir.Path(datadir.StateFile), datadir.WithChecksumLine(must(wrong.state.Encode()))))
+			check(t, front.dir.SetStarts(state.StartRecord{Count: wrong.starts}))
 			front.stop()
 
 			// The storage member asks the gateway, and the gateway sends its state.

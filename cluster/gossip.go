@@ -15,23 +15,12 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/gossipwire"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/ring"
 )
-
-// Peer holds the addresses at which gossip last saw another member.
-type Peer struct {
-	ID     ring.MemberID `json:"id"`
-	GRPC   string        `json:"grpc"`
-	Gossip string        `json:"gossip"`
-	// Starts is how many times the member had been started when it was seen at these addresses. If
-	// two sources disagree on an address, the higher count wins.
-	Starts uint64 `json:"starts"`
-	// Sentinel is the address at which the member serves the Redis Sentinel protocol, if any.
-	Sentinel string `json:"sentinel,omitempty"`
-}
 
 const (
 	// rejoinEvery is how often a member looks for others that it does not see. After a network
@@ -69,9 +58,9 @@ type gossip struct {
 	mu struct {
 		sync.Mutex
 		local gossipMeta
-		peers map[ring.MemberID]Peer // the members that were seen, until forgetDeparted removes them
-		alive map[ring.MemberID]bool // the members that are up, including this one
-		dirty bool                   // the map peers has changed since the last call of changedPeers
+		peers map[ring.MemberID]datadir.Peer // the members that were seen, until forgetDeparted removes them
+		alive map[ring.MemberID]bool         // the members that are up, including this one
+		dirty bool                           // the map peers has changed since the last call of changedPeers
 		// versions holds, for each other member, the cluster state version that its raft log has reached,
 		// as last gossiped.
 		versions map[ring.MemberID]uint64
@@ -102,7 +91,7 @@ type gossipConfig struct {
 	// countsClock reports whether the named member's clock is used to estimate the time.
 	countsClock func(member string) bool
 	local       gossipMeta
-	known       map[ring.MemberID]Peer
+	known       map[ring.MemberID]datadir.Peer
 	log         *slog.Logger
 	changed     func()
 	seeds       func() []string
@@ -131,7 +120,7 @@ func startGossip(c gossipConfig) (*gossip, error) {
 	g.mu.local = c.local
 	g.mu.peers = maps.Clone(c.known)
 	if g.mu.peers == nil {
-		g.mu.peers = make(map[ring.MemberID]Peer)
+		g.mu.peers = make(map[ring.MemberID]datadir.Peer)
 	}
 	g.mu.versions = make(map[ring.MemberID]uint64)
 	g.mu.countedStarts = make(map[ring.MemberID]uint64)
@@ -344,7 +333,7 @@ func (g *gossip) sawStart(id ring.MemberID, start uint64) bool {
 }
 
 // peer returns the last known addresses of the given member.
-func (g *gossip) peer(id ring.MemberID) (Peer, bool) {
+func (g *gossip) peer(id ring.MemberID) (datadir.Peer, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	p, ok := g.mu.peers[id]
@@ -368,7 +357,7 @@ func (g *gossip) setAddress(id ring.MemberID, grpc string, starts uint64) {
 }
 
 // changedPeers returns all known members. It returns nil if nothing has changed since the last call.
-func (g *gossip) changedPeers() map[ring.MemberID]Peer {
+func (g *gossip) changedPeers() map[ring.MemberID]datadir.Peer {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !g.mu.dirty {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
@@ -67,7 +68,7 @@ func (g *gossip) record(n *memberlist.Node) (changed bool) {
 	if m.Version != nil {
 		g.mu.versions[id] = *m.Version
 	}
-	p := Peer{ID: id, GRPC: m.GRPC, Gossip: n.Address(), Starts: m.Starts, Sentinel: m.Sentinel}
+	p := datadir.Peer{ID: id, GRPC: m.GRPC, Gossip: n.Address(), Starts: m.Starts, Sentinel: m.Sentinel}
 	if g.mu.peers[id] == p {
 		return false
 	}

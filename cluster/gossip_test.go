@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/gossipwire"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
@@ -56,7 +57,7 @@ type gossiper struct {
 	cut    atomic.Bool
 }
 
-func newGossiper(t *testing.T, id ring.MemberID, clusterID string, key []byte, known map[ring.MemberID]Peer) *gossiper {
+func newGossiper(t *testing.T, id ring.MemberID, clusterID string, key []byte, known map[ring.MemberID]datadir.Peer) *gossiper {
 	t.Helper()
 	g := &gossiper{change: make(chan struct{}, 1)}
 	var err error
@@ -107,7 +108,7 @@ func (g *gossiper) sees(n int) func() bool { return func() bool { return len(g.a
 func TestGossipHeals(t *testing.T) {
 	t.Parallel()
 	a := newGossiper(t, memberID(1), "c", nil, nil)
-	known := map[ring.MemberID]Peer{a.self: {ID: a.self, Gossip: a.address()}}
+	known := map[ring.MemberID]datadir.Peer{a.self: {ID: a.self, Gossip: a.address()}}
 	b := newGossiper(t, memberID(2), "c", nil, known)
 	for _, g := range []*gossiper{a, b} {
 		done := make(chan struct{})

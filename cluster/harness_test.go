@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/testing/leaktest"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -29,7 +30,7 @@ type host struct {
 	path      string
 	addr      string
 	node      *Node
-	dir       *Dir
+	dir       *datadir.Dir
 	transport *fakeTransport
 	// change receives a value after each change that OnChange reports. It has room for one.
 	change chan struct{}
@@ -43,7 +44,7 @@ func newHost(t *testing.T, f *fakeNet, name string) *host {
 
 // prepare opens the directory and makes the node, but does not start it.
 func (h *host) prepare(change ...func(*Config)) error {
-	dir, err := OpenDir(h.path, h.name)
+	dir, err := datadir.Open(h.path, h.name)
 	if err != nil {
 		return err
 	}

@@ -55,7 +55,7 @@ func (f *bootstrapper) join(ctx context.Context) error {
 				if err := f.serve(s); err != nil {
 					return err
 				}
-				return f.config.Dir.setCluster(s.ClusterID, false)
+				return f.config.Dir.SetCluster(s.ClusterID, false)
 			}
 			last = fmt.Errorf("joining at %s: %w", addr, err)
 			isNameTaken := replica.ReasonOf(err) == replica.ReasonNameTaken
@@ -98,7 +98,7 @@ func (f *bootstrapper) askToJoin(
 }
 
 // rejoins reports whether this member is a gateway that has reset its directory.
-func (f *bootstrapper) rejoins() bool { return f.config.Dir.identity().RejoinAt != "" }
+func (f *bootstrapper) rejoins() bool { return f.config.Dir.RejoinAt() != "" }
 
 // admit adds the member that has sent callJoin.
 func (n *Node) admit(ctx context.Context, q callRequest) error {

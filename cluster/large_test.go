@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -17,16 +18,16 @@ func TestReturnAsksFewOfMany(t *testing.T) {
 	const many = 100
 	h := idleHost(t)
 	var asked atomic.Int64
-	reply, known := leads(h.node.State()), make(map[ring.MemberID]Peer)
+	reply, known := leads(h.node.State()), make(map[ring.MemberID]datadir.Peer)
 	for i := range byte(many) {
-		p := Peer{ID: memberID(100 + i), GRPC: fmt.Sprint("peer:", i)}
+		p := datadir.Peer{ID: memberID(100 + i), GRPC: fmt.Sprint("peer:", i)}
 		known[p.ID] = p
 		h.net.play(p.GRPC, func(ctx context.Context, kind string, q callRequest) (callResponse, error) {
 			asked.Add(1)
 			return reply(ctx, kind, q)
 		})
 	}
-	check(t, h.dir.setPeers(known))
+	check(t, h.dir.SetPeers(known))
 	calls := func() int64 {
 		check(t, h.node.starts.returnToCluster(within(t)))
 		return asked.Swap(0)

@@ -6,12 +6,13 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 )
 
 // checkProgress returns an error if the file contradicts the summary that was noted after a write.
 // It may be an older copy. Bbolt also goes back by one transaction if its newer meta page is corrupt.
-func (f *logFile) checkProgress(noted logSummary) error {
+func (f *logFile) checkProgress(noted datadir.LogSummary) error {
 	has, err := f.summary()
 	has.Name = noted.Name
 	switch {

@@ -29,7 +29,7 @@ type logFile struct {
 	bolt *raftboltdb.BoltStore
 	// written, if set, is called after each write. crashed, if set, is called when bbolt has panicked,
 	// or when a failed write has taken effect.
-	written func(logSummary)
+	written func(datadir.LogSummary)
 	crashed func(error)
 
 	// writing is held during a write, and guards transaction, the number of bbolt's last transaction.
@@ -37,18 +37,6 @@ type logFile struct {
 	transaction uint64
 	// unsynced is the error of a failed write that has taken effect, or nil. It is guarded by writing, too.
 	unsynced error
-}
-
-// logSummary holds all that a logFile had after one transaction, and that no entry's checksum covers.
-type logSummary struct {
-	Name string `json:"name"` // see state.State.Log
-	// Discards counts the files of this log that the member has discarded. Each file numbers its transactions anew.
-	Discards    uint64 `json:"discards"`
-	Transaction uint64 `json:"transaction"`
-	LastIndex   uint64 `json:"last_index"`
-	Term        uint64 `json:"term"`
-	// Vote is a checksum of the last vote, and of whether the member abstains.
-	Vote uint32 `json:"vote"`
 }
 
 // openLogFile opens an existing file. If its structure is corrupt, the error wraps datadir.ErrCorrupt.
@@ -150,7 +138,7 @@ func (f *logFile) commitLocked(commit func() error) error {
 }
 
 // summary describes the file, without the log's name. No write may run meanwhile.
-func (f *logFile) summary() (s logSummary, err error) {
+func (f *logFile) summary() (s datadir.LogSummary, err error) {
 	s.Transaction = f.transaction
 	s.Term, err = f.GetUint64(keyTerm)
 	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {

@@ -27,7 +27,7 @@ type logStorage struct {
 
 // newLogStorage creates the directory of the named log, unless it exists.
 func newLogStorage(b *nodeBase, name string) (*logStorage, error) {
-	dir := b.config.Dir.Path(logDir(name))
+	dir := b.config.Dir.Path(datadir.LogDir(name))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("creating the log directory: %w", err)
 	}
@@ -41,11 +41,11 @@ func newLogStorage(b *nodeBase, name string) (*logStorage, error) {
 func (s *logStorage) filePath() string { return filepath.Join(s.dir, logFileName) }
 
 // noted returns the summary of this log in the member's progress. It is zero if there is none.
-func (s *logStorage) noted() logSummary {
-	if noted := s.progress.get().Log; noted.Name == s.name {
+func (s *logStorage) noted() datadir.LogSummary {
+	if noted := s.progress.Get().Log; noted.Name == s.name {
 		return noted
 	}
-	return logSummary{}
+	return datadir.LogSummary{}
 }
 
 // open opens the log's file for raft. It first replaces a damaged log by an empty one.
@@ -61,11 +61,11 @@ func (s *logStorage) open() (*logFile, error) {
 	case damage != nil:
 		event.RaftLogDamaged.Report(s.log, "log", s.dir, "error", damage)
 		err = s.discard()
-	case isMissing(s.filePath()):
+	case datadir.IsMissing(s.filePath()):
 		err = createLogFile(s.filePath(), nil)
 	}
 	// Bbolt syncs its file, but not the directory that contains the file.
-	if err := errors.Join(err, durable.SyncDir(s.dir), durable.SyncDir(s.config.Dir.path)); err != nil {
+	if err := errors.Join(err, durable.SyncDir(s.dir), durable.SyncDir(s.config.Dir.Root())); err != nil {
 		return nil, err
 	}
 	f, err := openLogFile(s.filePath(), false)
@@ -73,9 +73,9 @@ func (s *logStorage) open() (*logFile, error) {
 		return nil, err
 	}
 	f.crashed = func(err error) { s.fail(fmt.Errorf("%w: start the member again, and it checks the file", err)) }
-	f.written = func(summary logSummary) {
+	f.written = func(summary datadir.LogSummary) {
 		summary.Name = s.name
-		s.progress.advance(func(p *progress) { p.Log = summary })
+		s.progress.Advance(func(p *datadir.Progress) { p.Log = summary })
 		s.logWritten(summary)
 	}
 	if err := errors.Join(s.announce(f), f.addChecksums(), s.snapshots.addChecksums(s.log)); err != nil {
@@ -105,7 +105,7 @@ var errLogRolledBack = errors.New("another member has seen later writes of this 
 // checkNotRolledBack returns errLogRolledBack if a witness has seen the log further on than f.
 func (s *logStorage) checkNotRolledBack(f *logFile) error {
 	has, err := f.summary()
-	if err == nil && has.isBefore(s.positions.seenLog(s.name)) {
+	if err == nil && has.IsBefore(s.positions.seenLog(s.name)) {
 		return errLogRolledBack
 	}
 	return err
@@ -116,11 +116,11 @@ func (s *logStorage) checkNotRolledBack(f *logFile) error {
 func (s *logStorage) findDamage() (damage, err error) {
 	// Each start of a member is recorded through raft. So if this member has a recorded start, the
 	// cluster's original raft log (whose name is "") must not be empty.
-	hadEntries := s.name == "" && s.config.Dir.starts().Count > 0
+	hadEntries := s.name == "" && s.config.Dir.Starts().Count > 0
 	f, err := openLogFile(s.filePath(), true)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		isNew := !hadEntries && s.noted().Transaction == 0 && isMissing(filepath.Join(s.dir, damagedDir))
+		isNew := !hadEntries && s.noted().Transaction == 0 && datadir.IsMissing(filepath.Join(s.dir, damagedDir))
 		if isNew && s.positions.seenLog(s.name).Transaction > 0 {
 			return errLogRolledBack, nil // The disk is from before the recovery that began this log.
 		}
@@ -167,8 +167,8 @@ func (s *logStorage) discard() error {
 		return err
 	}
 	noted, seen := s.noted(), s.positions.seenLog(s.name)
-	next := logSummary{Name: s.name, Discards: max(noted.Discards, seen.Discards) + 1, Term: max(noted.Term, seen.Term)}
-	if err := s.progress.takeBack(func(p *progress) { p.Log = next }); err != nil {
+	next := datadir.LogSummary{Name: s.name, Discards: max(noted.Discards, seen.Discards) + 1, Term: max(noted.Term, seen.Term)}
+	if err := s.progress.TakeBack(func(p *datadir.Progress) { p.Log = next }); err != nil {
 		return err
 	}
 	return createLogFile(s.filePath(), map[string]uint64{
@@ -195,7 +195,7 @@ func (s *logStorage) setAside() error {
 
 // moveInto durably moves a file or a directory into dir, if it exists. It replaces one of the same name.
 func moveInto(dir, path string) error {
-	if isMissing(path) {
+	if datadir.IsMissing(path) {
 		return nil
 	}
 	target := filepath.Join(dir, filepath.Base(path))
@@ -206,9 +206,4 @@ func moveInto(dir, path string) error {
 		return err
 	}
 	return errors.Join(durable.SyncDir(dir), durable.SyncDir(filepath.Dir(path)))
-}
-
-func isMissing(path string) bool {
-	_, err := os.Lstat(path)
-	return errors.Is(err, fs.ErrNotExist)
 }

@@ -2,10 +2,7 @@ package cluster
 
 import (
 	"errors"
-	"os"
-	"strings"
 
-	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
@@ -32,7 +29,7 @@ func (cs *consensus) enterLog() error {
 		}
 		cs.logged.Store(nil)
 	}
-	log, err := startRaft(cs, name, cs.config.Dir.mustBegin(name))
+	log, err := startRaft(cs, name, cs.config.Dir.MustBegin(name))
 	if err != nil {
 		return err
 	}
@@ -40,7 +37,7 @@ func (cs *consensus) enterLog() error {
 	if !log.terms.mayVote() {
 		cs.running.Go(func() { cs.regainVote(log) })
 	}
-	if err := cs.config.Dir.removeLogsBut(name); err != nil {
+	if err := cs.config.Dir.RemoveLogsBut(name); err != nil {
 		event.OldLogsKept.Report(cs.log, "error", err)
 	}
 	return nil
@@ -58,7 +55,7 @@ func (cs *consensus) keepLog() {
 			cs.fail(err)
 			return
 		}
-		if name := cs.State().Log(); name != "" && cs.config.Dir.mustBegin(name) && !cs.writeFirstEntry(name) {
+		if name := cs.State().Log(); name != "" && cs.config.Dir.MustBegin(name) && !cs.writeFirstEntry(name) {
 			return
 		}
 		select {
@@ -83,7 +80,7 @@ func (cs *consensus) writeFirstEntry(name string) bool {
 		}
 		switch kind := replica.KindOf(err); {
 		case err == nil || kind == replica.KindPrecondition: // KindPrecondition: an earlier attempt succeeded.
-			if err := cs.config.Dir.setBegun(name); err != nil {
+			if err := cs.config.Dir.SetBegun(name); err != nil {
 				cs.fail(err)
 				return false
 			}
@@ -95,39 +92,4 @@ func (cs *consensus) writeFirstEntry(name string) bool {
 		clock.Sleep(cs.ctx, retryEvery)
 	}
 	return false
-}
-
-// logDir returns the directory of the named raft log, relative to the data directory.
-func logDir(name string) string {
-	if name == "" {
-		return datadir.RaftDir
-	}
-	return datadir.RaftDir + "." + name
-}
-
-// recoveredLog returns the name of a raft log in the directory that a recovery has begun, or "".
-func (d *Dir) recoveredLog() string {
-	entries, _ := os.ReadDir(d.path) // Opening the log reports such an error.
-	for _, e := range entries {
-		if name, ok := strings.CutPrefix(e.Name(), datadir.RaftDir+"."); ok {
-			return name
-		}
-	}
-	return ""
-}
-
-// removeLogsBut removes the directories of all raft logs except the named one.
-func (d *Dir) removeLogsBut(log string) error {
-	entries, err := os.ReadDir(d.path)
-	if err != nil {
-		return err
-	}
-	var errs []error
-	for _, e := range entries {
-		name := e.Name()
-		if name != logDir(log) && (name == datadir.RaftDir || strings.HasPrefix(name, datadir.RaftDir+".")) {
-			errs = append(errs, os.RemoveAll(d.Path(name)))
-		}
-	}
-	return errors.Join(errs...)
 }

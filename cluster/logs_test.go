@@ -72,7 +72,7 @@ func TestRecoveryOutcome(t *testing.T) {
 		wantEqual(t, "wait for a leader", got.State.Recovery.At.Sub(began), 6*time.Second)
 		wantEqual(t, "reached", got.Reached, []ring.MemberID{memberID(1), memberID(2)})
 		wantEqual(t, "cancelled", got.Cancelled, len(newest.Moves)-len(recoveredBy(newest, 1).Moves))
-		wantEqual(t, "the log is still to begin", h.dir.mustBegin(got.State.Log()), false)
+		wantEqual(t, "the log is still to begin", h.dir.MustBegin(got.State.Log()), false)
 		check(t, h.node.consensus.propose(create("b")))
 	})
 }
@@ -102,7 +102,7 @@ func TestUnfinishedRecovery(t *testing.T) {
 func TestSwitchingLogs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := survivor(t)
-		check(t, h.dir.setStarts(state.StartRecord{Count: 1}))
+		check(t, h.dir.SetStarts(state.StartRecord{Count: 1}))
 		for range 2 {
 			old, s := h.node.consensus.raft.Load(), recoveredBy(h.node.State(), 1)
 			check(t, h.restore(h.node.State()))
@@ -123,7 +123,7 @@ func TestSwitchingLogs(t *testing.T) {
 // TestLogThatCannotBeOpened checks that the member ends with advice, at its start or after a recovery.
 func TestLogThatCannotBeOpened(t *testing.T) {
 	spoil := func(h *host, log string) {
-		check(h.t, os.MkdirAll(filepath.Join(h.dir.Path(logDir(log)), logFileName), 0o700)) // reads of it fail
+		check(h.t, os.MkdirAll(filepath.Join(h.dir.Path(datadir.LogDir(log)), logFileName), 0o700)) // reads of it fail
 	}
 	h := idleHost(t)
 	spoil(h, "")

@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
@@ -52,8 +51,8 @@ func (cs *consensus) replayLog() (_ *state.State, isProven bool, _ error) {
 	if cs.isGateway() {
 		return nil, false, errors.New("a gateway has no log")
 	}
-	noted := cs.progress.get()
-	storage, err := newLogStorage(cs.nodeBase, cmp.Or(noted.Log.Name, cs.config.Dir.recoveredLog()))
+	noted := cs.progress.Get()
+	storage, err := newLogStorage(cs.nodeBase, cmp.Or(noted.Log.Name, cs.config.Dir.RecoveredLog()))
 	if err != nil {
 		return nil, false, err
 	}
@@ -108,27 +107,4 @@ func (s snapshotStore) newestState() (*state.State, uint64, error) {
 	}
 	newest, err := state.Decode(encoded)
 	return newest, all[0].Index, err
-}
-
-// errLaterState is returned for a saved state that is intact, but can't be decoded.
-var errLaterState = errors.New("a later release of ringd has written it: start that release")
-
-// savedState reads the cluster state in the directory.
-func (d *Dir) savedState() (*state.State, error) {
-	path := d.Path(datadir.StateFile)
-	raw, err := d.readBytes(datadir.StateFile)
-	if err != nil {
-		return nil, err
-	}
-	if raw == nil {
-		return nil, fmt.Errorf("%s is missing", path)
-	}
-	s, err := state.Decode(raw)
-	switch {
-	case err == nil:
-		return s, nil
-	case datadir.HasChecksum(raw):
-		return nil, fmt.Errorf("%s: %w: %w", path, err, errLaterState)
-	}
-	return nil, fmt.Errorf("%s: %w: %w", path, datadir.ErrCorrupt, err)
 }

@@ -2,27 +2,10 @@ package cluster
 
 import (
 	"context"
-	"fmt"
-	"os"
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
-
-// NameFor returns the name that a member would have after OpenDir(path, name). It changes nothing on the disk.
-func NameFor(path, name string) (string, error) {
-	if name != "" {
-		return name, nil
-	}
-	if have, found, err := (&Dir{path: path}).readIdentity(); found || err != nil {
-		return have.Name, err
-	}
-	name, err := os.Hostname()
-	if err != nil {
-		return "", fmt.Errorf("reading the host name, the default of --name: %w", err)
-	}
-	return name, nil
-}
 
 // NameOf returns the name that the given member uses for itself (see state.Member.OwnName), or ""
 // if the member is unknown.

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
 )
@@ -37,7 +38,8 @@ type Transport interface {
 
 // Config describes a Node.
 type Config struct {
-	Dir  *Dir
+	// Dir is the data directory. If it is from datadir.Read, the Node supports only Check and State.
+	Dir  *datadir.Dir
 	Name string
 	// GRPC and HTTP are the addresses at which others reach this member. Gossip is the address on which
 	// gossip listens. GossipAdvertise is the host that gossip advertises; it defaults to the host in

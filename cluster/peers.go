@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
@@ -37,7 +38,7 @@ type peerDirectory struct {
 // open starts gossip. Gossip advertises the argument, the number of times that this member is
 // recorded to have started.
 func (ps *peerDirectory) open(starts uint64) error {
-	known, err := ps.config.Dir.peers()
+	known, err := ps.config.Dir.Peers()
 	if err != nil {
 		// The cluster state and --join have addresses too, and gossip fills the file again.
 		event.FileDamaged.Report(ps.log, "error", err)
@@ -99,7 +100,7 @@ func (ps *peerDirectory) save() {
 		if len(peers) > askedMax {
 			ps.pauseSaving()
 		}
-		if err := ps.config.Dir.setPeers(peers); err != nil {
+		if err := ps.config.Dir.SetPeers(peers); err != nil {
 			event.AddressesUnsaved.Report(ps.log, "error", err)
 			g.setPeersChanged()
 		}
@@ -124,7 +125,7 @@ func (ps *peerDirectory) pauseSaving() {
 func (n *Node) Resolve(id ring.MemberID) (string, bool) { return n.peers.resolve(id) }
 
 func (ps *peerDirectory) resolve(id ring.MemberID) (string, bool) {
-	var seen Peer
+	var seen datadir.Peer
 	if g := ps.gossip.Load(); g != nil {
 		seen, _ = g.peer(id)
 		if seen.GRPC != "" && g.sees(id) {
@@ -217,10 +218,10 @@ func (ps *peerDirectory) joinAddrs(ctx context.Context) []string {
 func (ps *peerDirectory) findMembers() {
 	warned := false
 	for len(ps.config.Join) > 0 && ps.ctx.Err() == nil {
-		q := callRequest{Known: new(stateIDOf(ps.State()))}
+		q := callRequest{Known: new(state.IDOf(ps.State()))}
 		alone := len(ps.State().Members) == 1
 		if alone {
-			q.Founder = &founderClaim{GRPC: ps.config.GRPC}
+			q.Founder = &datadir.FounderClaim{GRPC: ps.config.GRPC}
 		}
 		for _, addr := range ps.joinAddrs(ps.ctx) {
 			a, err := ps.ask(ps.ctx, addr, callState, q)

@@ -100,7 +100,7 @@ func TestChangesAreReportedAndSaved(t *testing.T) {
 		h := idleHost(t)
 		n := h.node
 		g := &gossip{log: n.log, changed: n.notify}
-		g.mu.peers, g.mu.releases = make(map[ring.MemberID]Peer), make(map[ring.MemberID]string)
+		g.mu.peers, g.mu.releases = make(map[ring.MemberID]datadir.Peer), make(map[ring.MemberID]string)
 		g.mu.alive, g.mu.offers = make(map[ring.MemberID]bool), make(map[ring.MemberID]sentinelAdvertisement)
 		n.peers.gossip.Store(g)
 		defer n.peers.gossip.Store(nil)
@@ -126,15 +126,15 @@ func TestChangesAreReportedAndSaved(t *testing.T) {
 			}
 			<-h.change
 		}
-		wantEqual(t, "saved peer", must(h.dir.peers())[memberID(1)], Peer{ID: memberID(1), GRPC: "c:1", Gossip: node.Address(), Starts: 2})
+		wantEqual(t, "saved peer", must(h.dir.Peers())[memberID(1)], datadir.Peer{ID: memberID(1), GRPC: "c:1", Gossip: node.Address(), Starts: 2})
 	})
 }
 
 // TestSavedPeersAreUsed checks that a member starts with the addresses and the start count that it has saved.
 func TestSavedPeersAreUsed(t *testing.T) {
 	h := idleHost(t, gateway)
-	check(t, h.dir.setPeers(map[ring.MemberID]Peer{memberID(1): {GRPC: "saved:1"}}))
-	check(t, h.dir.setStarts(state.StartRecord{Count: 4}))
+	check(t, h.dir.SetPeers(map[ring.MemberID]datadir.Peer{memberID(1): {GRPC: "saved:1"}}))
+	check(t, h.dir.SetStarts(state.StartRecord{Count: 4}))
 	h.stop()
 	h.start(gateway)
 	addr, _ := h.node.Resolve(memberID(1))
@@ -177,7 +177,7 @@ func TestLoneFounderKeepsLooking(t *testing.T) {
 		check(t, h.prepare(joining("late:1")))
 		check(t, h.node.bootstrapper.bootstrap())
 		h.net.play("late:1", disconnects, unavailable, func(_ context.Context, _ string, q callRequest) (callResponse, error) {
-			wantEqual(t, "announcement", q.Founder, &founderClaim{GRPC: h.addr})
+			wantEqual(t, "announcement", q.Founder, &datadir.FounderClaim{GRPC: h.addr})
 			return callResponse{Gossip: []string{"seed"}}, nil
 		})
 		h.node.running.Go(h.node.peers.findMembers)

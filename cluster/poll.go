@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
 )
@@ -151,10 +152,10 @@ func ipVersion(addr string) int {
 
 // describeWait describes what this member is waiting for before it can create or join a cluster.
 // The argument identifies the member that this one has allowed to create the cluster, or a member
-// of an existing cluster that this one has heard of (memberIdentity.Founder). It may be zero.
-func (p founderPollResult) describeWait(bound founderClaim) string {
+// of an existing cluster that this one has heard of (datadir.Dir.Founder). It may be zero.
+func (p founderPollResult) describeWait(bound datadir.FounderClaim) string {
 	switch {
-	case !bound.isNone():
+	case !bound.IsNone():
 		return fmt.Sprintf("the cluster of the member that was last seen at %s (if that cluster is permanently lost, delete this member's data directory, which holds no data yet)", bound.GRPC)
 	case p.tooFew():
 		return fmt.Sprintf("%d storage members to form a cluster: found %d %q",

@@ -100,7 +100,7 @@ func (b *nodeBase) beginGeneration(s *state.State, reached []ring.MemberID) (*st
 	}
 	// Record that this member must bootstrap the new raft log, before saving the state that refers to
 	// that log. If the member crashes in between, the record is ignored.
-	if err := b.config.Dir.setMustBegin(next.Log()); err != nil {
+	if err := b.config.Dir.SetMustBegin(next.Log()); err != nil {
 		return nil, err
 	}
 	return next, b.serve(next)
@@ -188,7 +188,7 @@ func (rc *quorumRecovery) waitForLog(ctx context.Context, log string) error {
 		}
 		leader, ok := rc.consensus.leader()
 		leadsLog := ok && leader == rc.id && rc.consensus.raft.Load().name == log
-		if leadsLog && !rc.config.Dir.mustBegin(log) {
+		if leadsLog && !rc.config.Dir.MustBegin(log) {
 			return nil
 		}
 		if rc.ctx.Err() != nil || !clock.Sleep(ctx, retryEvery) {

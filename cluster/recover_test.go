@@ -43,7 +43,7 @@ func mustFollow(t *testing.T, h *host, s *state.State) {
 	}
 	h.await("it has removed its other logs", func() bool {
 		logs, err := filepath.Glob(filepath.Join(h.path, datadir.RaftDir+"*"))
-		return err == nil && slices.Equal(logs, []string{filepath.Join(h.path, logDir(s.Log()))})
+		return err == nil && slices.Equal(logs, []string{filepath.Join(h.path, datadir.LogDir(s.Log()))})
 	})
 }
 
@@ -323,7 +323,7 @@ func TestRecoverCutShort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := h.dir.setMustBegin(next.Log()); err != nil {
+	if err := h.dir.SetMustBegin(next.Log()); err != nil {
 		t.Fatal(err)
 	}
 	h.stop()
@@ -336,7 +336,7 @@ func TestRecoverCutShort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := replaceFile(h.dir.Path(datadir.StateFile), b); err != nil {
+	if err := datadir.ReplaceFile(h.dir.Path(datadir.StateFile), b); err != nil {
 		t.Fatal(err)
 	}
 	h.stop()
@@ -348,10 +348,10 @@ func TestRecoverCutShort(t *testing.T) {
 	createType(t, h, "first")
 	// The member loses its log after the recovery. It does not begin that log again.
 	h.stop()
-	if h.dir.mustBegin(next.Log()) {
+	if h.dir.MustBegin(next.Log()) {
 		t.Error("it would begin the log again")
 	}
-	if err := os.RemoveAll(filepath.Join(h.path, logDir(next.Log()))); err != nil {
+	if err := os.RemoveAll(filepath.Join(h.path, datadir.LogDir(next.Log()))); err != nil {
 		t.Fatal(err)
 	}
 	again()

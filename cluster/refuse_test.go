@@ -32,27 +32,27 @@ func says(err error, words string) error {
 
 func TestRefusesSecondProcess(t *testing.T) {
 	path := t.TempDir()
-	d, err := OpenDir(path, "m")
+	d, err := datadir.Open(path, "m")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = OpenDir(path, "m")
+	_, err = datadir.Open(path, "m")
 	mustSay(t, err, path, "in use by another ringd")
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
-	again, err := OpenDir(path, "m")
+	again, err := datadir.Open(path, "m")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if again.ID() != d.ID() {
 		t.Error("the directory has another member now")
 	}
-	check(t, again.setCluster("joined", false))
+	check(t, again.SetCluster("joined", false))
 	if err := again.Close(); err != nil {
 		t.Fatal(err)
 	}
-	_, err = OpenDir(path, "other")
+	_, err = datadir.Open(path, "other")
 	mustSay(t, err, `belongs to member "m"`, "keeps its name")
 }
 
@@ -65,7 +65,7 @@ func TestNameOfDirectory(t *testing.T) {
 	}
 	old, fresh := t.TempDir(), t.TempDir()
 	for _, c := range []struct{ path, name, want string }{{old, "before", "before"}, {old, "", "before"}, {fresh, "", host}} {
-		d, err := OpenDir(c.path, c.name)
+		d, err := datadir.Open(c.path, c.name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -80,11 +80,11 @@ func TestNameOfDirectory(t *testing.T) {
 
 func TestRefusesLostIdentity(t *testing.T) {
 	path := t.TempDir()
-	d, err := OpenDir(path, "m")
+	d, err := datadir.Open(path, "m")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := d.setStarts(state.StartRecord{Count: 3}); err != nil {
+	if err := d.SetStarts(state.StartRecord{Count: 3}); err != nil {
 		t.Fatal(err)
 	}
 	if err := d.Close(); err != nil {
@@ -93,7 +93,7 @@ func TestRefusesLostIdentity(t *testing.T) {
 	if err := os.Remove(d.Path(datadir.IdentityFile)); err != nil {
 		t.Fatal(err)
 	}
-	_, err = OpenDir(path, "m")
+	_, err = datadir.Open(path, "m")
 	mustSay(t, err, datadir.IdentityFile, "ringctl replace-disk")
 }
 
@@ -187,11 +187,11 @@ func TestStartCountedBeforeCrash(t *testing.T) {
 	m := hosts[1]
 	nonce := m.node.State().Members[m.node.ID()].Nonce
 	m.stop()
-	d, err := OpenDir(m.path, m.name)
+	d, err := datadir.Open(m.path, m.name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := d.setStarts(state.StartRecord{Count: 0, Nonce: nonce}); err != nil {
+	if err := d.SetStarts(state.StartRecord{Count: 0, Nonce: nonce}); err != nil {
 		t.Fatal(err)
 	}
 	if err := d.Close(); err != nil {
@@ -207,10 +207,10 @@ func TestStartCountedBeforeCrash(t *testing.T) {
 	}
 	// The next crash comes before the start is counted.
 	m.stop()
-	if d, err = OpenDir(m.path, m.name); err != nil {
+	if d, err = datadir.Open(m.path, m.name); err != nil {
 		t.Fatal(err)
 	}
-	if err := d.setStarts(state.StartRecord{Count: 2, Nonce: uuid.New().String()}); err != nil {
+	if err := d.SetStarts(state.StartRecord{Count: 2, Nonce: uuid.New().String()}); err != nil {
 		t.Fatal(err)
 	}
 	if err := d.Close(); err != nil {
@@ -251,7 +251,7 @@ func TestCrashWhileBeginning(t *testing.T) {
 		t.Fatal(err)
 	}
 	lost := half.dir.ClusterID()
-	if err := half.dir.setCluster("", false); err != nil {
+	if err := half.dir.SetCluster("", false); err != nil {
 		t.Fatal(err)
 	}
 	half.stop()

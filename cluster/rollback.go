@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
 )
@@ -26,21 +27,10 @@ var ErrRolledBack = errors.New("this member's disk has gone back in time: start 
 // whenever the member deals with a loss of the store's latest writes. The others count its writes.
 const StoreEraShift = 48
 
-// diskPosition says how far a member's store and raft log were synced.
-type diskPosition struct {
-	Store uint64     `json:"store,omitempty"`
-	Log   logSummary `json:"log,omitzero"`
-}
-
 // logPosition is what witnesses keep of a raft log. They don't decode it.
 type logPosition struct {
-	logSummary
+	datadir.LogSummary
 	Process uint64 `json:"process"`
-}
-
-// isBefore reports whether s describes an earlier moment than other, which has to be of the same log.
-func (s logSummary) isBefore(other logSummary) bool {
-	return s.Discards < other.Discards || (s.Discards == other.Discards && s.Transaction < other.Transaction)
 }
 
 // positionTracker holds the member's own position, and what witnesses have seen of it.
@@ -53,32 +43,32 @@ type positionTracker struct {
 		sync.Mutex
 		// opened is where this process has found the store and the log. Witnesses' positions are compared
 		// with it, because this process may since have written past them.
-		opened diskPosition
+		opened datadir.DiskPosition
 		// written is the current position of the log.
-		written logSummary
+		written datadir.LogSummary
 		// seenStore and seenLogs are the latest positions that witnesses have reported. seenLogs is keyed
 		// by the name of the log.
 		seenStore    uint64
-		seenLogs     map[string]logSummary
+		seenLogs     map[string]datadir.LogSummary
 		isRolledBack bool
 	}
 }
 
 // init begins with the position that an earlier process has found its disk to lack.
-func (t *positionTracker) init(missed diskPosition) {
+func (t *positionTracker) init(missed datadir.DiskPosition) {
 	t.mu.seenStore = missed.Store
-	t.mu.seenLogs = map[string]logSummary{missed.Log.Name: missed.Log}
+	t.mu.seenLogs = map[string]datadir.LogSummary{missed.Log.Name: missed.Log}
 }
 
 // seenLog returns the latest position of the named log that a witness has reported.
-func (t *positionTracker) seenLog(name string) logSummary {
+func (t *positionTracker) seenLog(name string) datadir.LogSummary {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.mu.seenLogs[name]
 }
 
 // logWritten publishes a position of the log, which has to be durable.
-func (b *nodeBase) logWritten(s logSummary) {
+func (b *nodeBase) logWritten(s datadir.LogSummary) {
 	t := &b.positions
 	t.mu.Lock()
 	t.mu.written = s
@@ -89,7 +79,7 @@ func (b *nodeBase) logWritten(s logSummary) {
 
 // logOpened records where the member has found its log. It returns an error if a witness has reported
 // a later position since the log was checked.
-func (b *nodeBase) logOpened(found logSummary) error {
+func (b *nodeBase) logOpened(found datadir.LogSummary) error {
 	return b.comparePositions(func(t *positionTracker) { t.mu.opened.Log = found })
 }
 
@@ -134,9 +124,9 @@ func (b *nodeBase) checkSeen(store uint64, log string) error {
 	return b.comparePositions(func(t *positionTracker) {
 		t.mu.seenStore = max(t.mu.seenStore, store)
 		// A position of this very process is ahead only if its memory was put back too.
-		isOwn := seen.Process == b.process && !(seen.Name == t.mu.written.Name && t.mu.written.isBefore(seen.logSummary))
-		if !isOwn && t.mu.seenLogs[seen.Name].isBefore(seen.logSummary) {
-			t.mu.seenLogs[seen.Name] = seen.logSummary
+		isOwn := seen.Process == b.process && !(seen.Name == t.mu.written.Name && t.mu.written.IsBefore(seen.LogSummary))
+		if !isOwn && t.mu.seenLogs[seen.Name].IsBefore(seen.LogSummary) {
+			t.mu.seenLogs[seen.Name] = seen.LogSummary
 		}
 	})
 }
@@ -149,16 +139,16 @@ func (b *nodeBase) comparePositions(change func(*positionTracker)) error {
 	change(t)
 	missed := t.missedLocked()
 	wasKnown := t.mu.isRolledBack
-	t.mu.isRolledBack = wasKnown || missed != diskPosition{}
+	t.mu.isRolledBack = wasKnown || missed != datadir.DiskPosition{}
 	t.mu.Unlock()
 	switch {
 	case wasKnown:
 		return ErrRolledBack
-	case missed == diskPosition{}:
+	case missed == datadir.DiskPosition{}:
 		return nil
 	}
-	event.DiskRolledBack.Report(b.log, "store", missed.Store != 0, "raft_log", missed.Log != logSummary{}, "restarts", true)
-	err := b.progress.takeBack(func(p *progress) {
+	event.DiskRolledBack.Report(b.log, "store", missed.Store != 0, "raft_log", missed.Log != datadir.LogSummary{}, "restarts", true)
+	err := b.progress.TakeBack(func(p *datadir.Progress) {
 		p.Missed.Store = cmp.Or(missed.Store, p.Missed.Store)
 		p.Missed.Log = cmp.Or(missed.Log, p.Missed.Log)
 	})
@@ -171,12 +161,12 @@ func (b *nodeBase) comparePositions(change func(*positionTracker)) error {
 
 // missedLocked returns a position for whichever of the open store and log is behind a witness. Further
 // writes can't pass that position: only a new era of the store does, and a new file of the log.
-func (t *positionTracker) missedLocked() (missed diskPosition) {
+func (t *positionTracker) missedLocked() (missed datadir.DiskPosition) {
 	opened := t.mu.opened
 	if opened.Store != 0 && opened.Store < t.mu.seenStore {
 		missed.Store = t.mu.seenStore | (1<<StoreEraShift - 1)
 	}
-	if seen := t.mu.seenLogs[opened.Log.Name]; opened.Log.Transaction != 0 && opened.Log.isBefore(seen) {
+	if seen := t.mu.seenLogs[opened.Log.Name]; opened.Log.Transaction != 0 && opened.Log.IsBefore(seen) {
 		missed.Log = seen
 		missed.Log.Transaction = math.MaxUint64
 	}

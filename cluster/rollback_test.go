@@ -3,13 +3,15 @@ package cluster
 import (
 	"encoding/json"
 	"testing"
+
+	"github.com/ringd/ringd/cluster/datadir"
 )
 
 // TestRolledBackLogTakesTheWitnessedTerm: with its old term, the member could help a deposed leader to commit.
 func TestRolledBackLogTakesTheWitnessedTerm(t *testing.T) {
 	h := idleHost(t)
 	check(t, createLogFile(must(newLogStorage(h.node.nodeBase, "")).filePath(), map[string]uint64{string(keyTerm): 2}))
-	seen := logPosition{logSummary: logSummary{Transaction: 100, Term: 7}}
+	seen := logPosition{LogSummary: datadir.LogSummary{Transaction: 100, Term: 7}}
 	check(t, h.node.CheckSeen(0, string(must(json.Marshal(seen)))))
 
 	f := must(must(newLogStorage(h.node.nodeBase, "")).open())

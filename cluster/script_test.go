@@ -99,7 +99,7 @@ func idleHost(t *testing.T, change ...func(*Config)) *host {
 	s := after(firstState(t), addMember(2), addMember(3))
 	slots := slices.Repeat([][]ring.MemberID{{memberID(1), memberID(2), memberID(3)}}, s.Ring.Partitions())
 	s = after(s, state.Command{CommitPlan: &state.CommitPlan{Slots: slots}}, state.Command{AddMember: &state.AddMember{Member: h.node.member()}})
-	check(t, h.dir.setCluster(s.ClusterID, false))
+	check(t, h.dir.SetCluster(s.ClusterID, false))
 	h.adopt(s)
 	h.node.consensus.setRolesHeard(ledByM1)
 	return h

@@ -23,20 +23,20 @@ func (b *nodeBase) loadState() error {
 	if cluster == "" {
 		return nil // If there is a saved state, the member crashed while joining or creating a cluster.
 	}
-	s, err := b.config.Dir.savedState()
+	s, err := b.config.Dir.SavedState()
 	switch {
-	case errors.Is(err, errLaterState), errors.Is(err, fs.ErrPermission):
+	case errors.Is(err, datadir.ErrLaterState), errors.Is(err, fs.ErrPermission):
 		return err
 	case err != nil:
 		b.stateLost = err
 	case s.ClusterID != cluster:
 		return fmt.Errorf("the data directory %s belongs to cluster %s, but has the state of cluster %s: remove %s if that is the wrong one; otherwise %s",
-			b.config.Dir.path, cluster, s.ClusterID, path, replaceAdvice)
+			b.config.Dir.Root(), cluster, s.ClusterID, path, datadir.ReplaceAdvice)
 	case b.isOutdated(s):
 		b.stateLost = fmt.Errorf("%s is older than the state that this member saved last", path)
 	default:
 		b.served.Store(s)
-		raw, _ := b.config.Dir.readBytes(datadir.StateFile)
+		raw, _ := b.config.Dir.ReadBytes(datadir.StateFile)
 		b.savedBytes.Store(int64(len(raw)))
 		if !datadir.HasChecksum(raw) {
 			b.unchecked = s
@@ -48,7 +48,7 @@ func (b *nodeBase) loadState() error {
 // isOutdated reports whether this member has served a newer state than s in its cluster. It must not
 // go back: by an earlier ring, it would answer for partitions that it has given away.
 func (b *nodeBase) isOutdated(s *state.State) bool {
-	return stateIDOf(s).isBefore(b.progress.get().State.clusterStateID)
+	return state.IDOf(s).IsBefore(b.progress.Get().State.ID)
 }
 
 // serve saves s and makes it the state that State returns. It does nothing unless s is newer than that state.
@@ -82,12 +82,12 @@ func (b *nodeBase) saveLocked(s *state.State) error {
 	if err != nil {
 		return err
 	}
-	if err := replaceFile(b.config.Dir.Path(datadir.StateFile), datadir.WithChecksumLine(encoded)); err != nil {
+	if err := datadir.ReplaceFile(b.config.Dir.Path(datadir.StateFile), datadir.WithChecksumLine(encoded)); err != nil {
 		return err
 	}
 	b.savedBytes.Store(int64(len(encoded)))
 	if !b.isGateway() && b.config.Dir.ClusterID() != "" {
-		b.progress.advance(func(p *progress) { p.State = stateFingerprint{stateIDOf(s), hashOf(encoded)} })
+		b.progress.Advance(func(p *datadir.Progress) { p.State = state.Fingerprint{ID: state.IDOf(s), Hash: hashOf(encoded)} })
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func (b *nodeBase) adopt(s *state.State) error {
 		return fmt.Errorf("adopting state: version %d and this member's state have different histories", s.Version)
 	}
 	if b.State() != nil {
-		if own, _ := b.ownState(stateIDOf(s)); own != nil && !own.equals(newHashedState(s)) {
+		if own, _ := b.ownState(state.IDOf(s)); own != nil && !own.equals(newHashedState(s)) {
 			b.noteDifference()
 			return fmt.Errorf("adopting state: it differs from this member's state of version %d", s.Version)
 		}
@@ -170,7 +170,7 @@ func (n *Node) fetch(ctx context.Context, id ring.MemberID, q callRequest) error
 		return replica.Errorf(replica.KindUnavailable, "the address of member %v is not known", id)
 	}
 	if s := n.State(); s != nil {
-		q.Known = new(stateIDOf(s))
+		q.Known = new(state.IDOf(s))
 	}
 	a, err := n.ask(ctx, addr, callState, q)
 	if err != nil {
@@ -217,7 +217,7 @@ func (b *nodeBase) exchangeStates(addr string) {
 		b.fail(err)
 		return
 	}
-	a, err := b.ask(b.ctx, addr, callRecovered, callRequest{State: encoded, Known: new(stateIDOf(s))})
+	a, err := b.ask(b.ctx, addr, callRecovered, callRequest{State: encoded, Known: new(state.IDOf(s))})
 	if err == nil {
 		err = b.adoptFrom(a)
 	}

@@ -48,7 +48,7 @@ func (s snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 
 // verify returns the metadata of a snapshot, or an error if one of its files is corrupt or can't be read.
 func (s snapshotStore) verify(f snapshotFile) (*raft.SnapshotMeta, error) {
-	if _, err := readVerified(filepath.Join(f.path, snapshotMetaFile)); err != nil {
+	if _, err := datadir.ReadVerified(filepath.Join(f.path, snapshotMetaFile)); err != nil {
 		return nil, err
 	}
 	id := filepath.Base(f.path)
@@ -77,7 +77,7 @@ func (s snapshotStore) addChecksums(log *slog.Logger) error {
 			event.FileDamaged.Report(log, "error", fmt.Errorf("snapshot %s: %w", f.path, damage))
 			continue
 		}
-		err = errors.Join(err, addChecksum(filepath.Join(f.path, snapshotMetaFile), datadir.WithChecksumLine))
+		err = errors.Join(err, datadir.AddChecksum(filepath.Join(f.path, snapshotMetaFile), datadir.WithChecksumLine))
 	}
 	return err
 }
@@ -114,7 +114,7 @@ func (s snapshotSink) Close() error {
 	if err := s.SnapshotSink.Close(); err != nil {
 		return err
 	}
-	return addChecksum(filepath.Join(s.store.dir, s.ID(), snapshotMetaFile), datadir.WithChecksumLine)
+	return datadir.AddChecksum(filepath.Join(s.store.dir, s.ID(), snapshotMetaFile), datadir.WithChecksumLine)
 }
 
 // snapshotFile is a snapshot that was written completely. It may have become corrupt since.

@@ -17,7 +17,7 @@ var (
 	keyVoteTerm      = []byte("LastVoteTerm")
 	keyVoteCandidate = []byte("LastVoteCand")
 	keyAbstains      = []byte("RingdAbstains")
-	keyDiscards      = []byte("RingdDiscards") // see logSummary.Discards
+	keyDiscards      = []byte("RingdDiscards") // see datadir.LogSummary.Discards
 )
 
 // errAbstains is the reason why a member that has lost its log does not vote.

@@ -41,7 +41,7 @@ type startRecorder struct {
 
 func newStartRecorder(b *nodeBase, peers *peerDirectory, cs *consensus) *startRecorder {
 	sc := &startRecorder{nodeBase: b, peers: peers, consensus: cs, committed: make(chan struct{})}
-	sc.count.Store(b.config.Dir.starts().Count)
+	sc.count.Store(b.config.Dir.Starts().Count)
 	return sc
 }
 
@@ -58,10 +58,10 @@ type addressedResponse struct {
 // returnToCluster checks with other members that this directory is not an old copy, that the member does
 // not run elsewhere, and that it has not been removed.
 func (sc *startRecorder) returnToCluster(ctx context.Context) error {
-	if err := sc.config.Dir.checkNotMarked(); err != nil {
+	if err := sc.config.Dir.CheckNotMarked(); err != nil {
 		return err
 	}
-	if damage := sc.config.Dir.startsDamage; damage != nil {
+	if damage := sc.config.Dir.StartsDamage(); damage != nil {
 		event.FileDamaged.Report(sc.log, "error", damage)
 	}
 	sc.reportDiscardedState()
@@ -172,10 +172,10 @@ func (sc *startRecorder) askOthers(ctx context.Context, insist bool) ([]addresse
 // addressesToAsk returns the known addresses of other members. Those of --join (named) come first, so
 // that an address in another cluster is always noticed. The storage members follow, in random order.
 func (sc *startRecorder) addressesToAsk(named []string) (addrs []string) {
-	known, _ := sc.config.Dir.peers() // peerDirectory.open reports a damaged file.
+	known, _ := sc.config.Dir.Peers() // peerDirectory.open reports a damaged file.
 	var storage, others []string
 	if s := sc.State(); s != nil {
-		maps.DeleteFunc(known, func(id ring.MemberID, _ Peer) bool { return s.Removed[id] })
+		maps.DeleteFunc(known, func(id ring.MemberID, _ datadir.Peer) bool { return s.Removed[id] })
 		for id, m := range s.Members {
 			if m.Role == state.RoleStorage {
 				storage = append(storage, m.GRPC, known[id].GRPC)
@@ -200,9 +200,9 @@ func (sc *startRecorder) addressesToAsk(named []string) (addrs []string) {
 // askAt sends a rejoin request (callReturn) to all addrs concurrently. The last argument lists the
 // addresses of --join.
 func (sc *startRecorder) askAt(ctx context.Context, addrs, named []string) []addressedResponse {
-	q := callRequest{Starts: sc.config.Dir.starts().Count}
+	q := callRequest{Starts: sc.config.Dir.Starts().Count}
 	if s := sc.State(); s != nil {
-		q.Known = new(stateIDOf(s))
+		q.Known = new(state.IDOf(s))
 	}
 	replies := make([]addressedResponse, len(addrs))
 	var all sync.WaitGroup
@@ -221,7 +221,7 @@ func (sc *startRecorder) askAt(ctx context.Context, addrs, named []string) []add
 func (sc *startRecorder) learn(replies []addressedResponse) error {
 	for _, r := range replies {
 		if runsElsewhere(r.err) {
-			return sc.config.Dir.markDuplicate(r.err)
+			return sc.config.Dir.MarkDuplicate(r.err)
 		}
 	}
 	replies = slices.DeleteFunc(slices.Clone(replies), func(r addressedResponse) bool { return r.err != nil })
@@ -244,7 +244,7 @@ func (sc *startRecorder) learn(replies []addressedResponse) error {
 // directory's pending start, the new count is saved immediately, because other members refuse
 // messages with a lower one. The source is the member at addr, or the saved state if addr is empty.
 func (sc *startRecorder) checkStarts(count uint64, nonce, addr string) error {
-	record, err := sc.config.Dir.starts().Learn(count, nonce)
+	record, err := sc.config.Dir.Starts().Learn(count, nonce)
 	switch {
 	case err == nil:
 		return sc.saveStarts(record)
@@ -256,11 +256,11 @@ func (sc *startRecorder) checkStarts(count uint64, nonce, addr string) error {
 
 // saveStarts saves the record in the directory if it has changed, and announces a new count to the other members.
 func (sc *startRecorder) saveStarts(record state.StartRecord) error {
-	before := sc.config.Dir.starts()
+	before := sc.config.Dir.Starts()
 	if record == before {
 		return nil
 	}
-	if err := sc.config.Dir.setStarts(record); err != nil {
+	if err := sc.config.Dir.SetStarts(record); err != nil {
 		return err
 	}
 	sc.count.Store(record.Count)
@@ -276,12 +276,12 @@ func (sc *startRecorder) saveStarts(record state.StartRecord) error {
 // commitStart records the member's current start in the raft log. It retries until it succeeds or
 // the node stops.
 func (sc *startRecorder) commitStart() {
-	if sc.config.Dir.mustBegin("") && !sc.consensus.writeFirstEntry("") {
+	if sc.config.Dir.MustBegin("") && !sc.consensus.writeFirstEntry("") {
 		return
 	}
 	var start state.Start
 	for {
-		record, done := start.Next(sc.config.Dir.starts(), func() string { return uuid.New().String() })
+		record, done := start.Next(sc.config.Dir.Starts(), func() string { return uuid.New().String() })
 		if done {
 			break
 		}
@@ -293,7 +293,7 @@ func (sc *startRecorder) commitStart() {
 			sc.fail(err)
 			return
 		}
-		if sc.config.Dir.starts().Pending() && !clock.Sleep(sc.ctx, retryEvery) {
+		if sc.config.Dir.Starts().Pending() && !clock.Sleep(sc.ctx, retryEvery) {
 			return
 		}
 	}

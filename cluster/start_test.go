@@ -22,7 +22,7 @@ func TestReturnAsksEverybody(t *testing.T) {
 	for _, source := range []string{"m3:1", "named:1", "remembered:1", "own state"} {
 		virtually(t, source, func(t *testing.T) {
 			h := idleHost(t, joining("named:1"))
-			check(t, h.dir.setPeers(map[ring.MemberID]Peer{memberID(2): {GRPC: "remembered:1"}}))
+			check(t, h.dir.SetPeers(map[ring.MemberID]datadir.Peer{memberID(2): {GRPC: "remembered:1"}}))
 			h.net.play("m1:1", neverAnswers)
 			h.net.play("m2:1", leads(h.node.State()))
 			later := after(h.node.State(), startMember(h.node.ID(), 0, h.addr))
@@ -39,12 +39,12 @@ func TestReturnAsksEverybody(t *testing.T) {
 // TestReturnLearns checks what a returning member says and learns. Another cluster at an old address is ignored.
 func TestReturnLearns(t *testing.T) {
 	h := idleHost(t)
-	check(t, h.dir.setStarts(state.StartRecord{Count: 4, Nonce: "n"}))
+	check(t, h.dir.SetStarts(state.StartRecord{Count: 4, Nonce: "n"}))
 	h.net.play("m1:1", ofOtherCluster)
 	h.net.play("m2:1", leads(h.node.State()))
 	h.net.play("m3:1", func(_ context.Context, kind string, q callRequest) (callResponse, error) {
 		wantEqual(t, "call", kind, callReturn)
-		wantEqual(t, "question", q, callRequest{Cluster: h.dir.ClusterID(), From: h.node.ID(), GRPC: h.addr, Process: h.node.process, Starts: 4, Known: new(stateIDOf(h.node.State())), Served: q.Served})
+		wantEqual(t, "question", q, callRequest{Cluster: h.dir.ClusterID(), From: h.node.ID(), GRPC: h.addr, Process: h.node.process, Starts: 4, Known: new(state.IDOf(h.node.State())), Served: q.Served})
 		return callResponse{Starts: 5, Nonce: "n", Gossip: []string{"seed"}, State: must(after(h.node.State(), create("b")).Encode())}, nil
 	})
 	mend := h.breakFile(datadir.StartsFile)
@@ -93,7 +93,7 @@ func TestStartIsCountedOnce(t *testing.T) {
 			return leader(ctx, kind, q)
 		}
 		want.Nonce = must(state.DecodeCommand(q.Command)).StartMember.Nonce
-		wantEqual(t, "the nonce is on disk", bytes.Contains(must(h.dir.readBytes(datadir.StartsFile)), []byte(want.Nonce)), true)
+		wantEqual(t, "the nonce is on disk", bytes.Contains(must(h.dir.ReadBytes(datadir.StartsFile)), []byte(want.Nonce)), true)
 		wantEqual(t, "committed", h.node.Committed(), false)
 		if proposals++; proposals > 1 {
 			must(leader(ctx, kind, q))
@@ -104,7 +104,7 @@ func TestStartIsCountedOnce(t *testing.T) {
 	h.started()
 	want.Starts, want.Gossip = 1, h.node.GossipAddress()
 	wantEqual(t, "the member after its start", h.node.State().Members[want.ID], want)
-	wantEqual(t, "record", h.dir.starts(), state.StartRecord{Count: 1})
+	wantEqual(t, "record", h.dir.Starts(), state.StartRecord{Count: 1})
 	wantEqual(t, "metadata", string(h.node.peers.gossip.Load().NodeMeta(512)), `{"f":1,"g":"idle:1","h":"idle:11","s":1,"c":true}`)
 	_, err := newGossiper(t, memberID(9), h.dir.ClusterID(), key, nil).list.Join([]string{want.Gossip})
 	wantEqual(t, "gossip with the key and the cluster's id", err, nil)
@@ -179,7 +179,7 @@ func TestJoinPersists(t *testing.T) {
 		check(t, h.node.bootstrapper.enterCluster(t.Context()))
 		wantEqual(t, "roles", h.node.Roles(), ledByM1)
 		wantEqual(t, "seeds", h.node.peers.seeds(), []string{"seed"})
-		wantEqual(t, "the member creates a log", h.dir.mustBegin(""), false)
+		wantEqual(t, "the member creates a log", h.dir.MustBegin(""), false)
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/datadir"
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
@@ -116,7 +117,7 @@ func (c *stateComparer) judge(s *hashedState) stateVerdict {
 	return countVotes(s.hash(), votes)
 }
 
-func (c *stateComparer) askForVote(member ring.MemberID, id clusterStateID) stateVote {
+func (c *stateComparer) askForVote(member ring.MemberID, id state.ID) stateVote {
 	if member == c.id {
 		return c.voteOn(id)
 	}

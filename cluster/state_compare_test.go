@@ -22,7 +22,7 @@ import (
 // asEarlierRelease rewrites the saved state and the log of a stopped member without checksums, and passes
 // their contents through two functions.
 func (h *host) asEarlierRelease(changeState, changeEntry func([]byte) []byte) {
-	check(h.t, os.WriteFile(h.dir.Path(datadir.StateFile), changeState(must(must(h.dir.savedState()).Encode())), 0o600))
+	check(h.t, os.WriteFile(h.dir.Path(datadir.StateFile), changeState(must(must(h.dir.SavedState()).Encode())), 0o600))
 	f := must(openLogFile(filepath.Join(h.path, datadir.RaftDir, logFileName), false))
 	var entries []*raft.Log
 	check(h.t, f.eachEntry(0, func(e *raft.Log) error {
@@ -156,7 +156,7 @@ func TestDisputedState(t *testing.T) {
 		h.net.play("m2:1", votesFor(2, s))
 		h.net.play("m3:1", votesFor(3, s))
 		h.node.AwaitTrustedState(within(t))
-		wrongCaller := callRequest{Served: &stateFingerprint{stateIDOf(s), "wrong"}}
+		wrongCaller := callRequest{Served: &state.Fingerprint{ID: state.IDOf(s), Hash: "wrong"}}
 		wantEqual(t, "refusal of a wrong caller", h.handle(callState, wrongCaller).Err.Field, fieldStateHash)
 		wantEqual(t, "doubt after a majority has agreed", h.node.DoubtsState(), false)
 		check(t, h.failure())
@@ -178,8 +178,8 @@ func TestOutvotedStateIsReplacedByThatOfTheLog(t *testing.T) {
 		check(t, h.restore(theirs))
 		wantEqual(t, "end", h.awaitFailure(), ErrStateDiscarded)
 		h.adopt(after(theirs, create("late")))
-		wantEqual(t, "the state for the next start", contentHash(must(h.dir.savedState())), contentHash(theirs))
-		wantEqual(t, "the wrong state is lost", isMissing(h.dir.Path(discardedStateFile)), false)
+		wantEqual(t, "the state for the next start", contentHash(must(h.dir.SavedState())), contentHash(theirs))
+		wantEqual(t, "the wrong state is lost", datadir.IsMissing(h.dir.Path(discardedStateFile)), false)
 	})
 }
 
@@ -195,7 +195,7 @@ func TestWrongStateStaysUntilThereIsABetterOne(t *testing.T) {
 		clock.Sleep(t.Context(), time.Minute)
 		check(t, h.failure())
 		wantEqual(t, "doubt", h.node.DoubtsState(), true)
-		wantEqual(t, "the saved state", contentHash(must(h.dir.savedState())), contentHash(own))
+		wantEqual(t, "the saved state", contentHash(must(h.dir.SavedState())), contentHash(own))
 	})
 }
 

@@ -98,11 +98,11 @@ func (b *nodeBase) replaceStateFile(s *state.State) error {
 	if err != nil {
 		return err
 	}
-	if err := replaceFile(b.config.Dir.Path(discardedStateFile), wrong); err != nil {
+	if err := datadir.ReplaceFile(b.config.Dir.Path(discardedStateFile), wrong); err != nil {
 		return err
 	}
 	// Even the version of a wrong state may be wrong.
-	if err := b.progress.takeBack(func(p *progress) { p.State = stateFingerprint{} }); err != nil {
+	if err := b.progress.TakeBack(func(p *datadir.Progress) { p.State = state.Fingerprint{} }); err != nil {
 		return err
 	}
 	return b.saveLocked(s)

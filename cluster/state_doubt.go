@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
 )
@@ -56,7 +57,7 @@ func (b *nodeBase) noteDifference() {
 func (b *nodeBase) hashedServed() *hashedState {
 	s, cached := b.State(), b.lastHashed.Load()
 	if cached == nil || cached.State != s {
-		cached = b.history.find(stateIDOf(s))
+		cached = b.history.find(state.IDOf(s))
 		if cached == nil || cached.State != s {
 			cached = newHashedState(s)
 		}
@@ -88,7 +89,7 @@ func (b *nodeBase) checkAgainstLog() error {
 // checkExchange returns an error unless this member may take a state from the caller of q, or give it one.
 func (b *nodeBase) checkExchange(q callRequest) error {
 	if q.Served != nil {
-		if own := b.voteOn(q.Served.clusterStateID); own.Hash != "" && own.Hash != q.Served.Hash {
+		if own := b.voteOn(q.Served.ID); own.Hash != "" && own.Hash != q.Served.Hash {
 			if !isGatewayIn(b.State(), q.From) {
 				b.noteDifference()
 			}

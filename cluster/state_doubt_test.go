@@ -16,7 +16,7 @@ func TestEachDifferenceRaisesADoubt(t *testing.T) {
 		"the log":              func(h *host, s *state.State) { check(t, h.restore(s)) },
 		"a state that is sent": func(h *host, s *state.State) { mustSay(t, h.node.Adopt(must(s.Encode())), "differs") },
 		"a caller": func(h *host, s *state.State) {
-			h.handle(callState, callRequest{Served: &stateFingerprint{stateIDOf(s), contentHash(s)}})
+			h.handle(callState, callRequest{Served: &state.Fingerprint{ID: state.IDOf(s), Hash: contentHash(s)}})
 		},
 		"a member that is called": func(h *host, s *state.State) {
 			h.net.play("m1:1", func(ctx context.Context, kind string, q callRequest) (callResponse, error) {
@@ -48,7 +48,7 @@ func TestRefusalByALeaderInDoubtIsNotFinal(t *testing.T) {
 func TestLeaderComparesStatesAgainAfterACommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := loneLeader(t)
-		callers := &stateFingerprint{stateIDOf(after(h.node.State(), create("b"))), "another"}
+		callers := &state.Fingerprint{ID: state.IDOf(after(h.node.State(), create("b"))), Hash: "another"}
 		a := h.handle(callApply, callRequest{From: memberID(1), Command: must(create("b").Encode()), Served: callers})
 		wantEqual(t, "the outcome is unknown", a.Err != nil && a.Err.Kind == replica.KindUnknown && a.State == nil, true)
 	})
@@ -77,7 +77,7 @@ func TestContradictionEndsOnlyIfOneSideIsConfirmed(t *testing.T) {
 	for n := range byte(3) {
 		h.net.play(fmt.Sprintf("m%d:1", n+1), func(_ context.Context, _ string, q callRequest) (callResponse, error) {
 			a := callResponse{From: memberID(n + 1)}
-			if q.VoteOn != nil && *q.VoteOn == stateIDOf(served) {
+			if q.VoteOn != nil && *q.VoteOn == state.IDOf(served) {
 				a.Vote.Hash = contentHash(served)
 			}
 			return a, nil
@@ -86,7 +86,7 @@ func TestContradictionEndsOnlyIfOneSideIsConfirmed(t *testing.T) {
 	wantEqual(t, "settled by copies of the served state", must(h.node.comparer.compare(1)), false)
 	h.majorityKnows(logged)
 	wantEqual(t, "end", h.compareOnce(), ErrStateDiscarded)
-	wantEqual(t, "the state for the next start", contentHash(must(h.dir.savedState())), contentHash(logged))
+	wantEqual(t, "the state for the next start", contentHash(must(h.dir.SavedState())), contentHash(logged))
 }
 
 // Votes don't decide between the sides of a fork.
@@ -116,7 +116,7 @@ func TestOutvotedMemberKeepsItsStateIfAForkMayBeTheCause(t *testing.T) {
 func TestStateOfAnotherVersionIsNoVote(t *testing.T) {
 	h := idleHost(t)
 	h.net.play("m1:1", leads(after(h.node.State(), create("b"))))
-	wantEqual(t, "vote", h.node.comparer.askForVote(memberID(1), stateIDOf(h.node.State())), stateVote{})
+	wantEqual(t, "vote", h.node.comparer.askForVote(memberID(1), state.IDOf(h.node.State())), stateVote{})
 }
 
 func TestLongReplayDoesNotHideAContradiction(t *testing.T) {
@@ -136,7 +136,7 @@ func TestProgressIsTakenBackBeforeAStateIsReplaced(t *testing.T) {
 	h.adopt(after(right, create("b")))
 	h.breakFile(datadir.StateFile)
 	mustSay(t, h.node.replaceStateFile(right), datadir.StateFile)
-	wantEqual(t, "the noted state", loadProgress(h.dir).get().State, stateFingerprint{})
+	wantEqual(t, "the noted state", datadir.LoadProgress(h.dir).Get().State, state.Fingerprint{})
 }
 
 func TestLeaderInALastingDisputeGivesUpTheLead(t *testing.T) {

@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -14,7 +16,7 @@ import (
 // when it is first needed.
 type hashedState struct {
 	*state.State
-	id clusterStateID
+	id state.ID
 	// hash returns the contentHash, and encodedHash the hash of the state as this release encodes it.
 	hash, encodedHash func() string
 }
@@ -22,7 +24,7 @@ type hashedState struct {
 func newHashedState(s *state.State) *hashedState {
 	return &hashedState{
 		State:       s,
-		id:          stateIDOf(s),
+		id:          state.IDOf(s),
 		hash:        sync.OnceValue(func() string { return contentHash(s) }),
 		encodedHash: sync.OnceValue(func() string { return savedFingerprint(s).Hash }),
 	}
@@ -91,14 +93,14 @@ func (h *stateHistory) add(s, served *state.State) {
 		return
 	}
 	oldest := 0
-	if served != nil && h.mu.states[0].id == stateIDOf(served) {
+	if served != nil && h.mu.states[0].id == state.IDOf(served) {
 		oldest = 1
 	}
 	h.mu.states = slices.Delete(h.mu.states, oldest, oldest+1)
 }
 
 // find returns the state with the given id, or nil.
-func (h *stateHistory) find(id clusterStateID) *hashedState {
+func (h *stateHistory) find(id state.ID) *hashedState {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, s := range slices.Backward(h.mu.states) {
@@ -107,4 +109,17 @@ func (h *stateHistory) find(id clusterStateID) *hashedState {
 		}
 	}
 	return nil
+}
+
+// savedFingerprint returns the fingerprint that the member's progress has after s was saved. It
+// hashes the encoded state as it is, which is cheaper than contentHash.
+func savedFingerprint(s *state.State) state.Fingerprint {
+	encoded, _ := s.Encode() // A state that can't be encoded was never saved.
+	return state.Fingerprint{ID: state.IDOf(s), Hash: hashOf(encoded)}
+}
+
+// hashOf hashes an encoded state. The hash is cryptographic, because the state holds secrets.
+func hashOf(encoded []byte) string {
+	sum := sha256.Sum256(encoded)
+	return hex.EncodeToString(sum[:16])
 }

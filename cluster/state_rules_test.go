@@ -92,7 +92,7 @@ func TestMissingLogIsNotNew(t *testing.T) {
 	first, later := must(newLogStorage(h.node.nodeBase, "")), must(newLogStorage(h.node.nodeBase, "2.x"))
 	wantEqual(t, "new logs are damaged", []bool{isDamaged(first), isDamaged(later)}, []bool{false, false})
 
-	check(t, h.dir.setStarts(state.StartRecord{Count: 1}))
+	check(t, h.dir.SetStarts(state.StartRecord{Count: 1}))
 	wantEqual(t, "damage after a recorded start", isDamaged(first), true)
 
 	store := must(later.open())

@@ -1,5 +1,7 @@
 package cluster
 
+import "github.com/ringd/ringd/cluster/state"
+
 // stateVote is what one member has as the cluster state of some version.
 type stateVote struct {
 	// Hash is empty if the member does not know that version.
@@ -10,7 +12,7 @@ type stateVote struct {
 }
 
 // voteOn returns this member's vote on the state with the given id.
-func (b *nodeBase) voteOn(id clusterStateID) stateVote {
+func (b *nodeBase) voteOn(id state.ID) stateVote {
 	own, isLogged := b.ownState(id)
 	if own == nil {
 		return stateVote{}
@@ -19,7 +21,7 @@ func (b *nodeBase) voteOn(id clusterStateID) stateVote {
 }
 
 // ownState returns this member's state with the given id, or nil. It prefers the one from the raft log.
-func (b *nodeBase) ownState(id clusterStateID) (_ *hashedState, isLogged bool) {
+func (b *nodeBase) ownState(id state.ID) (_ *hashedState, isLogged bool) {
 	if logged := b.history.find(id); logged != nil {
 		return logged, true
 	}

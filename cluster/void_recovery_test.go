@@ -45,7 +45,7 @@ func TestVoidRecoveryIsFollowedWithTheMajority(t *testing.T) {
 	h := idleHost(t)
 	void := recoveredBy(h.node.State(), 3)
 	h.adopt(replaceM3(h.node.State()))
-	sent := callRequest{From: memberID(1), Served: &stateFingerprint{clusterStateID: stateIDOf(void)}, State: must(void.Encode())}
+	sent := callRequest{From: memberID(1), Served: &state.Fingerprint{ID: state.IDOf(void)}, State: must(void.Encode())}
 	wantEqual(t, "a refusal without a leader", h.handle(callRecovered, sent).Err.Field, "no_leader")
 	for _, follower := range []string{"m1:1", "m2:1"} {
 		wantEqual(t, "log", h.node.State().Log(), "")

@@ -51,7 +51,7 @@ func (cs *consensus) isFollower(id ring.MemberID) bool {
 	if !ok || !cs.peers.alive()[id] || cs.stuck()[id] > 0 {
 		return false
 	}
-	a, err := cs.ask(cs.ctx, addr, callState, callRequest{Known: new(stateIDOf(cs.State()))})
+	a, err := cs.ask(cs.ctx, addr, callState, callRequest{Known: new(state.IDOf(cs.State()))})
 	if err != nil {
 		return false
 	}

@@ -29,14 +29,14 @@ func logOf(t *testing.T, n int, options ...func(*Config)) []*host {
 		hosts = append(hosts, h)
 	}
 	for i, h := range hosts {
-		check(t, h.dir.setCluster(s.ClusterID, i == 0))
+		check(t, h.dir.SetCluster(s.ClusterID, i == 0))
 		h.adopt(s)
 		check(t, h.node.consensus.enterLog())
 	}
 	for range 2 { // The second call stands for a restart after a crash.
 		wantEqual(t, "the first entry is written", hosts[0].node.consensus.writeFirstEntry(""), true)
 	}
-	wantEqual(t, "the log is still to begin", hosts[0].dir.mustBegin(""), false)
+	wantEqual(t, "the log is still to begin", hosts[0].dir.MustBegin(""), false)
 	return hosts
 }
 

@@ -16,7 +16,7 @@ import (
 
 // The files of a member that has left the cluster or was removed are set aside inside its data
 // directory, which may be a mount point:
-//  1. SetAside makes the directory former/ID. From then on, each cluster.OpenDir goes on with the next steps.
+//  1. SetAside makes the directory former/ID. From then on, each Open goes on with the next steps.
 //  2. All files of the member move there, its identity last. The data directory is now that of a new member.
 //  3. If the member has no data that the cluster may lack, the directory is named ID.spent, and is deleted.
 
@@ -134,7 +134,7 @@ func FormerDirs(path string) (all []FormerDir) {
 	return all
 }
 
-// Delete deletes the directory. If it is interrupted, the next cluster.OpenDir deletes the rest.
+// Delete deletes the directory. If it is interrupted, the next Open deletes the rest.
 func (f FormerDir) Delete() error {
 	spent := f.Path + spentSuffix
 	if err := os.Rename(f.Path, spent); err != nil {

@@ -1,5 +1,3 @@
-// Package datadir locks a member's data directory, names, checks and checksums its files, and sets them
-// aside when the member has left its cluster or was removed. Package cluster knows what the files hold.
 package datadir
 
 // The files and directories of one member:

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/internal/access/audit"
 	"github.com/ringd/ringd/internal/access/password"
 	"github.com/ringd/ringd/internal/feature/entity"
@@ -41,7 +42,7 @@ func Check(ctx context.Context, config Config, own ...*entity.Definition) error 
 // checkDir returns an error if the configuration conflicts with the data directory, or is invalid
 // for the cluster that the member would create.
 func (m *Member) checkDir() (err error) {
-	m.dir, err = cluster.ReadDir(m.config.DataDir, m.config.Name)
+	m.dir, err = datadir.Read(m.config.DataDir, m.config.Name)
 	if err != nil {
 		return err
 	}

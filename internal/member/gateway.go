@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
@@ -48,7 +49,7 @@ func (m *Member) resetGateway(removal error) error {
 	if witness == "" && len(m.config.Join) == 0 {
 		return removal
 	}
-	dir, err := cluster.OpenDir(m.config.DataDir, m.config.Name)
+	dir, err := datadir.Open(m.config.DataDir, m.config.Name)
 	if err != nil {
 		return err
 	}

@@ -125,7 +125,7 @@ func TestPodsComeAndGo(t *testing.T) {
 	stranger := startConfig(t, securedConfig(t, ca, "ringd-5"))
 	stop(t, stranger)
 	says(t, errOf(Start(t.Context(), configOfPod(5, stranger.config.DataDir))), "a data directory of the right cluster")
-	d, err := cluster.ReadDir(stranger.config.DataDir, "")
+	d, err := datadir.Read(stranger.config.DataDir, "")
 	must(t, err)
 	equal(t, "its member", d.ID(), stranger.dir.ID())
 }

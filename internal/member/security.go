@@ -6,8 +6,8 @@ import (
 	"net"
 	"path/filepath"
 
-	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/access/origin"
@@ -52,7 +52,7 @@ func (c *Config) readCertificates() (*certs.Source, error) {
 	if c.TLS.IsZero() {
 		return nil, nil
 	}
-	name, err := cluster.NameFor(c.DataDir, c.Name)
+	name, err := datadir.NameFor(c.DataDir, c.Name)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/gate"
 	"github.com/ringd/ringd/internal/base/memory"
@@ -27,7 +28,7 @@ type sharedState struct {
 
 	// These are set during the start, in this order.
 	metrics   *metrics.Set
-	dir       *cluster.Dir
+	dir       *datadir.Dir
 	tracer    *tracing.Tracer
 	endpoints Endpoints
 	peers     *peer.Transport

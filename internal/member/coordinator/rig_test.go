@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/metrics"
@@ -29,7 +30,7 @@ var otherOwner = ring.MemberID{2}
 // rig is a coordinator without a member. Its vnodes and its connections are real.
 type rig struct {
 	*Coordinator
-	dir *cluster.Dir
+	dir *datadir.Dir
 	// other is the server of otherOwner, and inbox has the messages that it has received.
 	other *grpc.Server
 	inbox inbox

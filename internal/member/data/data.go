@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/admin"
@@ -30,7 +31,7 @@ import (
 // Config holds the settings of a member's store, and the callbacks through which its vnodes notify
 // the member.
 type Config struct {
-	Dir  *cluster.Dir
+	Dir  *datadir.Dir
 	Node *cluster.Node
 	// Proven is true if this start of the member was recorded in the cluster state, which rules out an
 	// outdated copy of the data directory. Only then may the vnodes keep their actor IDs (their IDs in

@@ -5,7 +5,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/testing/nodetest"
 	"github.com/ringd/ringd/ring"
@@ -42,7 +42,7 @@ func TestMemtablesGrowWithTheMemoryIfTheDiskHasRoom(t *testing.T) {
 }
 
 func TestTheDiskLimitsTheMemtablesOfAStore(t *testing.T) {
-	dir, err := cluster.OpenDir(t.TempDir(), "")
+	dir, err := datadir.Open(t.TempDir(), "")
 	must(t, err)
 	defer dir.Close()
 	node, _ := nodetest.Idle(t, ring.MemberID{2}, ring.MemberID{3})
@@ -60,7 +60,7 @@ func TestTheDiskLimitsTheMemtablesOfAStore(t *testing.T) {
 
 // Only a store that knows the directory's redo mark keeps release 0.6 away from half of a batch.
 func TestTheStoreClearsTheRedoMarkOfItsDirectory(t *testing.T) {
-	dir, err := cluster.OpenDir(t.TempDir(), "")
+	dir, err := datadir.Open(t.TempDir(), "")
 	must(t, err)
 	defer dir.Close()
 	must(t, dir.SetRedoMark(true))

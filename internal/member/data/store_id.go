@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/base/event"
@@ -28,7 +29,7 @@ import (
 // the other owners before they answer reads. It also marks the vnodes that had data in corrupt
 // blocks, and all vnodes if the store is behind seenAt, the position at which a witness has seen it.
 func identifyStore(
-	store *pebblestore.Store, dir *cluster.Dir, clusterState *state.State, seenAt uint64, log *slog.Logger,
+	store *pebblestore.Store, dir *datadir.Dir, clusterState *state.State, seenAt uint64, log *slog.Logger,
 ) error {
 	name, err := dir.Store()
 	if err != nil {
@@ -108,7 +109,7 @@ func positionOf(name string, inEngine uint64) uint64 {
 }
 
 // announceStore makes the node tell witnesses the store's position. Call it after identifyStore.
-func announceStore(store *pebblestore.Store, dir *cluster.Dir, node *cluster.Node) error {
+func announceStore(store *pebblestore.Store, dir *datadir.Dir, node *cluster.Node) error {
 	name, err := dir.Store()
 	if err != nil {
 		return err
@@ -123,7 +124,7 @@ func announceStore(store *pebblestore.Store, dir *cluster.Dir, node *cluster.Nod
 func markLost(
 	b *storage.Batch,
 	left storage.Reader,
-	dir *cluster.Dir,
+	dir *datadir.Dir,
 	clusterState *state.State,
 	hasName bool,
 	corrupt []storage.Range,

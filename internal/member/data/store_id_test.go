@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/internal/testing/nodetest"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
@@ -15,7 +15,7 @@ import (
 // A start marks exactly the partitions that lost data, and the next start does not mark them again.
 func TestIdentifyStore(t *testing.T) {
 	t.Parallel()
-	dir, err := cluster.OpenDir(t.TempDir(), "a")
+	dir, err := datadir.Open(t.TempDir(), "a")
 	must(t, err)
 	defer dir.Close()
 	node, _ := nodetest.Idle(t, ring.MemberID{2}, ring.MemberID{3})

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/internal/admin"
@@ -38,7 +37,7 @@ const (
 // salvageJob is a running request to copy the objects in a former member's data directory to their current owners.
 type salvageJob struct {
 	runner *Runner
-	old    *cluster.SalvageDir
+	old    *datadir.SalvageDir
 	store  storage.Reader
 	report func(admin.SalvageProgress)
 	// writesStrictKeys says to restore strict (linearizable) keys that the cluster lacks. If false,
@@ -62,7 +61,7 @@ func (mr *Runner) Salvage(
 	if err != nil {
 		return err
 	}
-	old, err := cluster.OpenSalvageDir(directory)
+	old, err := datadir.OpenSalvage(directory)
 	if err != nil {
 		return err
 	}

@@ -53,7 +53,7 @@ func podNames(name string, set kube.StatefulSet) (names []string) {
 // SetAside prepares a pod's data directory for a new member, after the old member has left the
 // cluster or was removed.
 func SetAside(dataDir, name string, log *slog.Logger) error {
-	dir, err := cluster.OpenDir(dataDir, name)
+	dir, err := datadir.Open(dataDir, name)
 	if err != nil {
 		return err
 	}

@@ -252,8 +252,8 @@ var coreRows = []row{
 	},
 	{
 		folder:  "cluster/datadir",
-		why:     "datadir moves a member's files, and reads of them only whether the member has left",
-		within:  []string{"cluster/state", "ring", "internal/base/durable"},
+		why:     "datadir reads and writes a member's files, and knows nothing of raft, gossip or other members' calls",
+		within:  []string{"cluster/state", "replica", "ring", "internal/base/durable"},
 		outside: []string{flock},
 	},
 	{

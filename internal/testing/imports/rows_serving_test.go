@@ -338,7 +338,7 @@ var servingRows = []row{
 			"internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing",
 		},
 		outside: []string{xsync},
-		tests:   []string{"internal/testing/nodetest", "api/ringd/v1", "internal/front/grpc", "handoff/upkeep", "storage/pebblestore", grpc},
+		tests:   []string{"internal/testing/nodetest", "cluster/datadir", "api/ringd/v1", "internal/front/grpc", "handoff/upkeep", "storage/pebblestore", grpc},
 	},
 	{
 		folder: "internal/member/data", clock: true,

@@ -68,7 +68,7 @@ var testingRows = []row{
 	{
 		folder: "internal/testing/nodetest",
 		why:    "the parts of a member use nodetest in their own tests, so it can import none of them",
-		within: []string{"cluster", "cluster/state", "replica", "ring"},
+		within: []string{"cluster", "cluster/datadir", "cluster/state", "replica", "ring"},
 	},
 	{
 		folder: "internal/testing/plants",
@@ -148,7 +148,7 @@ var testingRows = []row{
 	{
 		folder:  "jepsen/diskfaults/ingestion",
 		why:     "ingestion interrupts a write in a stopped member's store, and judges nothing",
-		within:  []string{"cluster", "cluster/datadir", "storage", "storage/pebblestore"},
+		within:  []string{"cluster/datadir", "storage", "storage/pebblestore"},
 		outside: []string{pebble},
 	},
 	{
@@ -164,7 +164,7 @@ var testingRows = []row{
 	{
 		folder: "tests/everything/aging",
 		why:    "aging writes a history into the files of stopped members, and judges nothing",
-		within: []string{"replica/causal", "cluster", "cluster/state", "cluster/datadir", "replica", "ring", "storage", "storage/pebblestore"},
+		within: []string{"replica/causal", "cluster/state", "cluster/datadir", "replica", "ring", "storage", "storage/pebblestore"},
 	},
 	{
 		folder: "tests/everything/shop",

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -26,7 +27,7 @@ const (
 // The cluster has the node's own member, plus one member for each ID in the argument others. Every
 // member owns all 8 partitions, and the node's member is the first owner. The bucket types are the
 // default one and "lone", which has n=1.
-func Idle(t *testing.T, others ...ring.MemberID) (*cluster.Node, *cluster.Dir) {
+func Idle(t *testing.T, others ...ring.MemberID) (*cluster.Node, *datadir.Dir) {
 	t.Helper()
 	dir := openDir(t)
 	node, err := cluster.New(cluster.Config{
@@ -45,9 +46,9 @@ func Idle(t *testing.T, others ...ring.MemberID) (*cluster.Node, *cluster.Dir) {
 }
 
 // openDir returns a new data directory that belongs to the cluster.
-func openDir(t *testing.T) *cluster.Dir {
+func openDir(t *testing.T) *datadir.Dir {
 	path := t.TempDir()
-	dir, err := cluster.OpenDir(path, "a")
+	dir, err := datadir.Open(path, "a")
 	must(t, err)
 	must(t, dir.Close())
 
@@ -64,7 +65,7 @@ func openDir(t *testing.T) *cluster.Dir {
 	must(t, err)
 	must(t, os.WriteFile(file, raw, 0o600))
 
-	dir, err = cluster.OpenDir(path, "a")
+	dir, err = datadir.Open(path, "a")
 	must(t, err)
 	t.Cleanup(func() { must(t, dir.Close()) })
 	return dir

@@ -235,11 +235,11 @@ var callers = []Plant{
 		Mistake: "a member that gossip still shows gets a vote although it does not answer",
 		Edits: []Edit{{
 			File: "cluster/voters.go",
-			Old: `	a, err := cs.ask(cs.ctx, addr, callState, callRequest{Known: new(stateIDOf(cs.State()))})
+			Old: `	a, err := cs.ask(cs.ctx, addr, callState, callRequest{Known: new(state.IDOf(cs.State()))})
 	if err != nil {
 		return false
 	}`,
-			New: `	a, err := cs.ask(cs.ctx, addr, callState, callRequest{Known: new(stateIDOf(cs.State()))})
+			New: `	a, err := cs.ask(cs.ctx, addr, callState, callRequest{Known: new(state.IDOf(cs.State()))})
 	if err != nil {
 		return true // gossip sees it, so it is only slow to answer
 	}`,

@@ -17,7 +17,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/pebblestore"
@@ -56,7 +55,7 @@ func Interrupt(ctx context.Context, dataDir string, partitions uint32, isFlushed
 	if _, err := vfs.Clone(disk.killed, vfs.Default, datadir.StoreDir, path); err != nil {
 		return err
 	}
-	dir, err := cluster.OpenDir(dataDir, "")
+	dir, err := datadir.Open(dataDir, "")
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
@@ -89,7 +88,7 @@ func (a *Aged) ageState() {
 // peersFile is the content of datadir.PeersFile.
 type peersFile struct {
 	Format int                            `json:"format"`
-	Peers  map[ring.MemberID]cluster.Peer `json:"peers"`
+	Peers  map[ring.MemberID]datadir.Peer `json:"peers"`
 }
 
 func readPeers(dir string) (file peersFile, _ error) {
@@ -107,7 +106,7 @@ func (a *Aged) addPeers(dir string) error {
 		return err
 	}
 	for _, id := range a.Departed {
-		file.Peers[id] = cluster.Peer{ID: id, GRPC: a.GRPC, Gossip: a.Gossip, Starts: 1}
+		file.Peers[id] = datadir.Peer{ID: id, GRPC: a.GRPC, Gossip: a.Gossip, Starts: 1}
 	}
 	encoded, err := json.MarshalIndent(file, "", " ")
 	if err != nil {

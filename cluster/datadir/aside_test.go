@@ -1,19 +1,18 @@
-package cluster
+package datadir
 
 import (
 	"os"
 	"path/filepath"
 	"testing"
 
-	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/ring"
 )
 
-var memberFiles = []string{datadir.StoreDir, datadir.RaftDir, datadir.RaftDir + ".2", datadir.PeersFile, datadir.IdentityFile}
+var memberFiles = []string{StoreDir, RaftDir, RaftDir + ".2", PeersFile, IdentityFile}
 
 // usedDir fills a data directory like a member, and returns it closed.
 func usedDir(t *testing.T, path string) *Dir {
-	d, err := OpenDir(path, "m")
+	d, err := Open(path, "m")
 	check(t, err)
 	for _, name := range append([]string{"audit.log"}, memberFiles[:len(memberFiles)-1]...) {
 		check(t, os.WriteFile(d.Path(name), []byte("data"), 0o600))
@@ -23,10 +22,10 @@ func usedDir(t *testing.T, path string) *Dir {
 }
 
 func setAside(t *testing.T, path string) (kept string, err error) {
-	d, err := OpenDir(path, "m")
+	d, err := Open(path, "m")
 	check(t, err)
 	defer func() { check(t, d.Close()) }()
-	return datadir.SetAside(path, d.ID())
+	return SetAside(path, d.ID())
 }
 
 func exists(path ...string) bool {
@@ -43,13 +42,13 @@ func TestSetAsideSurvivesCrashes(t *testing.T) {
 			for _, name := range memberFiles[:moved] {
 				check(t, os.Rename(old.Path(name), filepath.Join(aside, name)))
 			}
-			d, err := OpenDir(old.path, "m")
+			d, err := Open(old.path, "m")
 			check(t, err)
 			wantEqual(t, "the member is new", d.ID() != old.ID(), true)
 			wantEqual(t, "the audit log stays", exists(d.Path("audit.log")), true)
 			for _, name := range memberFiles {
 				wantEqual(t, name+" is kept", exists(aside, name), suffix == "")
-				wantEqual(t, name+" is in the data directory", exists(d.Path(name)), name == datadir.IdentityFile)
+				wantEqual(t, name+" is in the data directory", exists(d.Path(name)), name == IdentityFile)
 			}
 			check(t, d.Close())
 		}
@@ -57,27 +56,26 @@ func TestSetAsideSurvivesCrashes(t *testing.T) {
 }
 
 func TestSetAsideKeepsWhatWasNotHandedOver(t *testing.T) {
-	const formerMax = 3
 	path := t.TempDir()
 	for range formerMax {
 		usedDir(t, path)
 		kept, err := setAside(t, path)
 		check(t, err)
-		wantEqual(t, "the store is kept", exists(kept, datadir.StoreDir), true)
+		wantEqual(t, "the store is kept", exists(kept, StoreDir), true)
 	}
 	d := usedDir(t, path)
 	_, err := setAside(t, path)
 	mustSay(t, err, "3 former members")
-	wantEqual(t, "the store stays after a refusal", exists(d.Path(datadir.StoreDir)), true)
+	wantEqual(t, "the store stays after a refusal", exists(d.Path(StoreDir)), true)
 
-	s := firstState(t)
+	s := firstState()
 	s.Removed, s.Left = map[ring.MemberID]bool{d.ID(): true}, map[ring.MemberID]bool{d.ID(): true}
-	check(t, replaceFile(d.Path(datadir.StateFile), datadir.WithChecksumLine(must(s.Encode()))))
+	check(t, ReplaceFile(d.Path(StateFile), WithChecksumLine(must(s.Encode()))))
 	kept, err := setAside(t, path)
 	check(t, err)
 	wantEqual(t, "kept of a member that has left", kept, "")
 	kept, err = setAside(t, path)
 	check(t, err)
 	wantEqual(t, "kept of a member without a store", kept, "")
-	wantEqual(t, "former members", len(datadir.FormerDirs(path)), formerMax)
+	wantEqual(t, "former members", len(FormerDirs(path)), formerMax)
 }

@@ -1,4 +1,4 @@
-package cluster
+package datadir
 
 import (
 	"errors"
@@ -10,7 +10,6 @@ import (
 	"sync"
 	"uuid"
 
-	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/durable"
 	"github.com/ringd/ringd/ring"
@@ -49,13 +48,13 @@ type memberIdentity struct {
 	// other, even after a restart. If this member has since learned of an existing cluster, Founder
 	// holds an address in that cluster and no ID. The field Claims counts this member's own
 	// requests to create the cluster.
-	Founder founderClaim `json:"founder,omitzero"`
+	Founder FounderClaim `json:"founder,omitzero"`
 	Claims  uint64       `json:"claims,omitempty"`
 	// RejoinAt is where a removed gateway joins again. It is cleared when the gateway has joined.
 	RejoinAt string `json:"rejoin_at,omitempty"`
 }
 
-// startsOnDisk is the content of datadir.StartsFile.
+// startsOnDisk is the content of StartsFile.
 type startsOnDisk struct {
 	Format int `json:"format"`
 	state.StartRecord
@@ -63,23 +62,23 @@ type startsOnDisk struct {
 
 const (
 	dirFormat = 1
-	// sparseFormat is the format number written to datadir.IdentityFile while the store's Merkle trees
+	// sparseFormat is the format number written to IdentityFile while the store's Merkle trees
 	// may lack entries; see MarkSparseTrees. The file is otherwise the same.
 	sparseFormat = 2
 	// redoFormat replaces sparseFormat while the store may have a redo record; see SetRedoMark.
 	redoFormat = 3
 )
 
-// replaceAdvice tells the operator what to do with a member that can't use its data directory any more.
-const replaceAdvice = `run "ringctl replace-disk NAME", and start with an empty data directory`
+// ReplaceAdvice tells the operator what to do with a member that can't use its data directory any more.
+const ReplaceAdvice = `run "ringctl replace-disk NAME", and start with an empty data directory`
 
-// OpenDir locks and opens a data directory, and creates it if it does not exist. If name is empty,
+// Open locks and opens a data directory, and creates it if it does not exist. If name is empty,
 // an existing member keeps its name, and a new member is named after the host.
 //
 // A member can be renamed until it belongs to a cluster, but it keeps its id. So if a join
 // succeeded and only its answer was lost, the cluster rejects the new name with an error that gives
 // the old name.
-func OpenDir(path, name string) (*Dir, error) {
+func Open(path, name string) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, fmt.Errorf("creating the data directory: %w", err)
 	}
@@ -88,10 +87,10 @@ func OpenDir(path, name string) (*Dir, error) {
 	if err := durable.SyncDir(filepath.Dir(filepath.Clean(path))); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return nil, fmt.Errorf("syncing the parent of the data directory: %w", err)
 	}
-	if err := datadir.CheckOwner(path); err != nil {
+	if err := CheckOwner(path); err != nil {
 		return nil, err
 	}
-	lock, err := datadir.Lock(path)
+	lock, err := Lock(path)
 	if err != nil {
 		return nil, err
 	}
@@ -103,6 +102,31 @@ func OpenDir(path, name string) (*Dir, error) {
 	return d, nil
 }
 
+// Read is a read-only Open: it neither creates nor locks the directory. The result must be
+// neither changed nor closed.
+func Read(path, name string) (*Dir, error) {
+	d := &Dir{path: path}
+	if err := CheckOwner(path); err != nil {
+		return d, err
+	}
+	return d, d.load(name, func(string, any) error { return nil })
+}
+
+// NameFor returns the name that a member would have after Open(path, name). It changes nothing on the disk.
+func NameFor(path, name string) (string, error) {
+	if name != "" {
+		return name, nil
+	}
+	if have, found, err := (&Dir{path: path}).readIdentity(); found || err != nil {
+		return have.Name, err
+	}
+	name, err := os.Hostname()
+	if err != nil {
+		return "", fmt.Errorf("reading the host name, the default of --name: %w", err)
+	}
+	return name, nil
+}
+
 // open loads the directory. If an earlier process was interrupted while it moved a former member's
 // files out of the way, open finishes that job and creates a new member identity.
 func (d *Dir) open(name string) error {
@@ -110,15 +134,15 @@ func (d *Dir) open(name string) error {
 		return err
 	}
 	// Earlier releases wrote no checksums. The other files get theirs when this start rewrites them.
-	for _, file := range []string{datadir.IdentityFile, datadir.StoreFile} {
+	for _, file := range []string{IdentityFile, StoreFile} {
 		if _, err := d.read(file, new(struct{})); err != nil {
 			continue // The file's reader reports that.
 		}
-		if err := addChecksum(d.Path(file), datadir.WithChecksumField); err != nil {
+		if err := AddChecksum(d.Path(file), WithChecksumField); err != nil {
 			return err
 		}
 	}
-	if hasMoved, err := datadir.FinishAside(d.path, d.ID()); err != nil || !hasMoved {
+	if hasMoved, err := FinishAside(d.path, d.ID()); err != nil || !hasMoved {
 		return err
 	}
 	return d.load(name, d.write)
@@ -139,29 +163,29 @@ func (d *Dir) load(name string, save func(file string, v any) error) error {
 			return err
 		}
 		have = memberIdentity{Format: dirFormat, ID: ring.MemberID(uuid.New()), Name: name}
-		if err := save(datadir.IdentityFile, have); err != nil {
+		if err := save(IdentityFile, have); err != nil {
 			return err
 		}
 	}
-	if err := d.checkFormat(datadir.IdentityFile, have.Format); err != nil {
+	if err := d.checkFormat(IdentityFile, have.Format); err != nil {
 		return err
 	}
-	if have.ClusterID == "" && !isMissing(d.Path(datadir.StartsFile)) {
+	if have.ClusterID == "" && !IsMissing(d.Path(StartsFile)) {
 		// Without this check, the member could create a new cluster over its data.
 		return fmt.Errorf("%s names no cluster, although this member has run in one: restore the current version of that file, or %s",
-			d.Path(datadir.IdentityFile), replaceAdvice)
+			d.Path(IdentityFile), ReplaceAdvice)
 	}
 	if name != "" && have.Name != name {
 		if have.ClusterID != "" {
 			return fmt.Errorf("the data directory %s belongs to member %q, not %q: a member keeps its name, so omit --name, or start with an empty directory", d.path, have.Name, name)
 		}
 		have.Name = name
-		if err := save(datadir.IdentityFile, have); err != nil {
+		if err := save(IdentityFile, have); err != nil {
 			return err
 		}
 	}
 	if have.ID.IsZero() {
-		return fmt.Errorf("data directory: %s has no member id: restore that file, or %s", d.Path(datadir.IdentityFile), replaceAdvice)
+		return fmt.Errorf("data directory: %s has no member id: restore that file, or %s", d.Path(IdentityFile), ReplaceAdvice)
 	}
 	starts, err := d.readStarts(have.ID)
 	if err != nil {
@@ -175,9 +199,9 @@ func (d *Dir) load(name string, save func(file string, v any) error) error {
 }
 
 func (d *Dir) readIdentity() (have memberIdentity, found bool, err error) {
-	found, err = d.read(datadir.IdentityFile, &have)
+	found, err = d.read(IdentityFile, &have)
 	if err != nil && !errors.Is(err, fs.ErrPermission) {
-		err = fmt.Errorf("%w; if that lasts, restore the file, or %s", err, replaceAdvice)
+		err = fmt.Errorf("%w; if that lasts, restore the file, or %s", err, ReplaceAdvice)
 	}
 	return have, found, err
 }
@@ -186,26 +210,26 @@ func (d *Dir) readIdentity() (have memberIdentity, found bool, err error) {
 // saved cluster state stands in. The other members check that count like any other.
 func (d *Dir) readStarts(id ring.MemberID) (state.StartRecord, error) {
 	counted := startsOnDisk{Format: dirFormat}
-	_, err := d.read(datadir.StartsFile, &counted)
-	if errors.Is(err, datadir.ErrCorrupt) {
-		if s, stateErr := d.savedState(); stateErr == nil {
+	_, err := d.read(StartsFile, &counted)
+	if errors.Is(err, ErrCorrupt) {
+		if s, stateErr := d.SavedState(); stateErr == nil {
 			d.startsDamage = err
 			return state.StartRecord{Count: s.Members[id].Starts}, nil
 		}
 	}
 	if err != nil {
-		return state.StartRecord{}, fmt.Errorf("%w; if that lasts, %s", err, replaceAdvice)
+		return state.StartRecord{}, fmt.Errorf("%w; if that lasts, %s", err, ReplaceAdvice)
 	}
-	return counted.StartRecord, d.checkFormat(datadir.StartsFile, counted.Format)
+	return counted.StartRecord, d.checkFormat(StartsFile, counted.Format)
 }
 
 // refuseLeftovers returns an error if a directory without identity has data of a member. Otherwise
 // a new member would take over that data.
 func (d *Dir) refuseLeftovers() error {
-	for _, name := range []string{datadir.StartsFile, datadir.StateFile, datadir.StoreFile, datadir.RaftDir} {
+	for _, name := range []string{StartsFile, StateFile, StoreFile, RaftDir} {
 		if _, err := os.Lstat(d.Path(name)); err == nil {
 			return fmt.Errorf("the data directory %s has a member's %s but no %s: restore that file, or %s",
-				d.path, name, datadir.IdentityFile, replaceAdvice)
+				d.path, name, IdentityFile, ReplaceAdvice)
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("checking the data directory: %w", err)
 		}
@@ -214,7 +238,7 @@ func (d *Dir) refuseLeftovers() error {
 }
 
 func (d *Dir) checkFormat(name string, format int) error {
-	if format != dirFormat && (name != datadir.IdentityFile || !isSparseFormat(format)) {
+	if format != dirFormat && (name != IdentityFile || !isSparseFormat(format)) {
 		return fmt.Errorf("data directory: %s has format %d, and this ringd reads %d", d.Path(name), format, dirFormat)
 	}
 	return nil
@@ -235,35 +259,12 @@ func (d *Dir) Name() string { return d.identity().Name }
 // ClusterID returns the id of the member's cluster. It is empty if the member has not joined one.
 func (d *Dir) ClusterID() string { return d.identity().ClusterID }
 
-// mustBegin reports whether this member has yet to write the first entry of the named raft log.
-func (d *Dir) mustBegin(log string) bool {
-	have := d.identity()
-	return (log == "" && have.Begins) || (log != "" && have.BeginsLog == log)
-}
-
-// setBegun records that the first entry of the named raft log has been written.
-func (d *Dir) setBegun(log string) error {
-	return d.change(func(i *memberIdentity) {
-		if log == "" {
-			i.Begins = false
-		} else if i.BeginsLog == log {
-			i.BeginsLog = ""
-		}
-	})
-}
-
-// setMustBegin records that this member must write the first entry of the named raft log, which a
-// disaster recovery has created.
-func (d *Dir) setMustBegin(log string) error {
-	return d.change(func(i *memberIdentity) { i.BeginsLog = log })
-}
-
-// setCluster records which cluster the member belongs to, and whether it created the cluster.
-func (d *Dir) setCluster(id string, begins bool) error {
+// SetCluster records which cluster the member belongs to, and whether it created the cluster.
+func (d *Dir) SetCluster(id string, begins bool) error {
 	return d.change(func(i *memberIdentity) {
 		i.ClusterID = id
 		i.Begins = begins
-		i.Founder = founderClaim{}
+		i.Founder = FounderClaim{}
 		i.RejoinAt = ""
 	})
 }
@@ -278,7 +279,7 @@ func (d *Dir) change(f func(*memberIdentity)) error {
 	if next == before {
 		return nil
 	}
-	if err := d.write(datadir.IdentityFile, next); err != nil {
+	if err := d.write(IdentityFile, next); err != nil {
 		return err
 	}
 	d.mu.Lock()
@@ -287,15 +288,20 @@ func (d *Dir) change(f func(*memberIdentity)) error {
 	return nil
 }
 
-func (d *Dir) starts() state.StartRecord {
+// StartsDamage says why the count of starts was taken from the saved cluster state. It is nil if the
+// count's own file is intact.
+func (d *Dir) StartsDamage() error { return d.startsDamage }
+
+// Starts returns the record of the member's starts.
+func (d *Dir) Starts() state.StartRecord {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.mu.starts
 }
 
-// setStarts durably saves the record of the member's starts. It is not safe for concurrent use.
-func (d *Dir) setStarts(s state.StartRecord) error {
-	if err := d.write(datadir.StartsFile, startsOnDisk{Format: dirFormat, StartRecord: s}); err != nil {
+// SetStarts durably saves the record of the member's starts. It is not safe for concurrent use.
+func (d *Dir) SetStarts(s state.StartRecord) error {
+	if err := d.write(StartsFile, startsOnDisk{Format: dirFormat, StartRecord: s}); err != nil {
 		return err
 	}
 	d.mu.Lock()
@@ -304,27 +310,7 @@ func (d *Dir) setStarts(s state.StartRecord) error {
 	return nil
 }
 
-// peersOnDisk is the content of datadir.PeersFile.
-type peersOnDisk struct {
-	Format int                    `json:"format"`
-	Peers  map[ring.MemberID]Peer `json:"peers"`
-}
-
-// peers returns where the other members were last seen.
-func (d *Dir) peers() (map[ring.MemberID]Peer, error) {
-	var p peersOnDisk
-	found, err := d.read(datadir.PeersFile, &p)
-	if err != nil || !found {
-		return nil, err
-	}
-	return p.Peers, d.checkFormat(datadir.PeersFile, p.Format)
-}
-
-func (d *Dir) setPeers(peers map[ring.MemberID]Peer) error {
-	return d.write(datadir.PeersFile, peersOnDisk{Format: dirFormat, Peers: peers})
-}
-
-// storeID is the content of datadir.StoreFile.
+// storeID is the content of StoreFile.
 type storeID struct {
 	Store string `json:"store"`
 }
@@ -333,15 +319,15 @@ type storeID struct {
 // empty if the directory never had a store.
 func (d *Dir) Store() (string, error) {
 	var id storeID
-	if _, err := d.read(datadir.StoreFile, &id); err != nil {
+	if _, err := d.read(StoreFile, &id); err != nil {
 		return "", fmt.Errorf("%w; if that lasts, remove %s and start again; but if the store was emptied or replaced as well, %s",
-			err, d.Path(datadir.StoreFile), replaceAdvice)
+			err, d.Path(StoreFile), ReplaceAdvice)
 	}
 	return id.Store, nil
 }
 
 // SetStore sets the name of the store, durably.
-func (d *Dir) SetStore(name string) error { return d.write(datadir.StoreFile, storeID{Store: name}) }
+func (d *Dir) SetStore(name string) error { return d.write(StoreFile, storeID{Store: name}) }
 
 func isSparseFormat(format int) bool { return format == sparseFormat || format == redoFormat }
 
@@ -368,12 +354,12 @@ func (d *Dir) SetRedoMark(isSet bool) error {
 }
 
 // Reset turns the directory of a gateway that has left its cluster into that of a new member with
-// the same name. No Node may use the directory meanwhile.
+// the same name. No running member may use the directory meanwhile.
 func (d *Dir) Reset() error { return d.ResetToJoin("") }
 
 // ResetToJoin is like Reset. The new member joins at the given address, also without --join.
 func (d *Dir) ResetToJoin(addr string) error {
-	for _, name := range []string{datadir.StartsFile, datadir.PeersFile, datadir.StateFile} {
+	for _, name := range []string{StartsFile, PeersFile, StateFile} {
 		if err := os.Remove(d.Path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("resetting the data directory: %w", err)
 		}
@@ -382,6 +368,12 @@ func (d *Dir) ResetToJoin(addr string) error {
 		*i = memberIdentity{Format: dirFormat, ID: ring.MemberID(uuid.New()), Name: i.Name, RejoinAt: addr}
 	})
 }
+
+// RejoinAt returns the address that was passed to ResetToJoin. It is empty once the member has joined.
+func (d *Dir) RejoinAt() string { return d.identity().RejoinAt }
+
+// Root returns the path of the directory itself, as it was passed to Open.
+func (d *Dir) Root() string { return d.path }
 
 // Path returns the path of the named file in the directory.
 func (d *Dir) Path(name string) string { return filepath.Join(d.path, name) }

@@ -1,4 +1,4 @@
-package cluster
+package datadir
 
 import (
 	"encoding/json"
@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -26,31 +25,31 @@ type SalvageDir struct {
 	stateErr error
 }
 
-// OpenSalvageDir opens a data directory. Errors are of KindInvalid or KindPrecondition.
-func OpenSalvageDir(path string) (*SalvageDir, error) {
+// OpenSalvage opens a data directory. Errors are of KindInvalid or KindPrecondition.
+func OpenSalvage(path string) (*SalvageDir, error) {
 	if !filepath.IsAbs(path) {
 		return nil, replica.Invalid("directory",
 			"%q is not an absolute path: give one on the host of the member that receives the request", path)
 	}
 	d := &SalvageDir{path: filepath.Clean(path)}
-	d.state, d.stateErr = (&Dir{path: d.path}).savedState()
-	raw, err := os.ReadFile(d.Path(datadir.IdentityFile))
+	d.state, d.stateErr = (&Dir{path: d.path}).SavedState()
+	raw, err := os.ReadFile(d.Path(IdentityFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, replica.Invalid("directory", "found no data directory of ringd at %s on this host: there is no %s",
-			path, d.Path(datadir.IdentityFile))
+			path, d.Path(IdentityFile))
 	case err != nil:
 		return nil, replica.Errorf(replica.KindPrecondition, "the data directory %s can't be read: %v", path, err)
 	}
 	if err := json.Unmarshal(raw, &d.identity); err != nil {
-		return nil, replica.Errorf(replica.KindPrecondition, "decoding %s: %v", d.Path(datadir.IdentityFile), err)
+		return nil, replica.Errorf(replica.KindPrecondition, "decoding %s: %v", d.Path(IdentityFile), err)
 	}
 	if f := d.identity.Format; f != dirFormat && !isSparseFormat(f) {
 		return nil, replica.Errorf(replica.KindPrecondition, "%s has format %d, and this ringd reads %d",
-			d.Path(datadir.IdentityFile), d.identity.Format, dirFormat)
+			d.Path(IdentityFile), d.identity.Format, dirFormat)
 	}
-	d.lock, err = datadir.LockReadOnly(d.path)
-	if inUse, ok := errors.AsType[*datadir.InUseError](err); ok {
+	d.lock, err = LockReadOnly(d.path)
+	if inUse, ok := errors.AsType[*InUseError](err); ok {
 		return nil, replica.Errorf(replica.KindPrecondition,
 			"the data directory %s is in use by a ringd (process %s): the directory of a running member can't be salvaged",
 			path, inUse.PID)
