@@ -21,7 +21,7 @@ func (p *partition) readRange(m replica.Range) error {
 func (p *partition) list(m replica.List) error {
 	m.Limit = p.batch.Limit(m.Limit)
 	if m.InTransactions {
-		return p.respond(p.findUnsettled(m.Type))
+		return p.respond(p.unsettled.Find(m.Type))
 	}
 	t, err := awaitAs(p.x, Fetch{IsScan: true}, func() *listTask {
 		clock := p.x.expiryClock()

@@ -279,7 +279,7 @@ var coreRows = []row{
 			"vnode/internal/readset", "vnode/internal/scan", "ring/...", "replica/causal/...", "replica/crdt/...", "replica", "replica/register", "storage", "vnode/batch", "vnode/cache",
 			"vnode/internal/view", "vnode/internal/records", "vnode/internal/history", "vnode/internal/indexes", "vnode/internal/changelog",
 			"vnode/internal/hints", "vnode/internal/keylog", "vnode/internal/tree", "vnode/internal/versions", "internal/format/jsonpatch", "internal/format/mergepatch", "internal/format/term",
-			"vnode/internal/memberindex", "vnode/internal/counters",
+			"vnode/internal/memberindex", "vnode/internal/unsettled", "vnode/internal/counters",
 		},
 		outside: []string{xxhash},
 		tests:   []string{"internal/testing/vnodetest", "vnode/executor", "storage/pebblestore", pebble, "storage/simstore"},
@@ -365,6 +365,12 @@ var coreRows = []row{
 		folder: "vnode/internal/counters", pure: true, std: pureBans,
 		why:    "counters only reads and computes: the vnode stores the sums",
 		within: []string{"replica/causal", "replica/crdt", "replica", "storage", "vnode/internal/records", "vnode/internal/view", "vnode/internal/history"},
+	},
+	{
+		folder: "vnode/internal/unsettled", pure: true, std: pureBans,
+		why:     "unsettled lists the keys of unfinished transactions, and knows no other part of a vnode",
+		within:  []string{"ring", "replica/causal", "replica/register", "replica", "storage", "vnode/internal/records", "vnode/internal/view"},
+		outside: []string{xxhash},
 	},
 	{
 		folder: "vnode/internal/keylog", pure: true, std: pureBans,

@@ -46,6 +46,7 @@ const (
 	HintDropped
 	Scanned
 	Unindexed
+	Unsettled
 )
 
 // ReportUnreadable reports that a record other than an object is corrupt or missing.

@@ -1,4 +1,4 @@
-package vnode
+package unsettled
 
 import (
 	"maps"
@@ -30,6 +30,12 @@ var (
 	errWatchFull = replica.Errorf(replica.KindPrecondition,
 		"tracking keys for a backup: transactions have used more keys than the member can remember")
 )
+
+// Watches has the watches of all vnodes of one executor. The zero value has none.
+type Watches struct {
+	// list has one entry for each running backup that tracks concurrent transactions, oldest first.
+	list []*transactionWatch
+}
 
 // transactionWatch tracks, for one backup, which keys of an executor's vnodes take part in multi-key
 // transactions.
@@ -89,73 +95,78 @@ func (w *transactionWatch) update(id ring.PartitionID, k replica.Key, o causal.O
 	}
 }
 
-func (p *partition) updateWatches(k replica.Key, o causal.Object) {
-	for _, w := range p.x.watches {
-		w.update(p.id, k, o)
+// UpdateWatches tells the watches that the object of k has changed to o.
+func (u *Keys) UpdateWatches(k replica.Key, o causal.Object) {
+	for _, w := range u.watches.list {
+		w.update(u.batch.ID, k, o)
 	}
 }
 
-// useWatch returns the watch with the given id, or nil. It moves the watch to the end of x.watches.
-func (x *Executor) useWatch(id uint64) *transactionWatch {
-	i := slices.IndexFunc(x.watches, func(w *transactionWatch) bool { return w.id == id })
+// use returns the watch with the given id, or nil. It moves the watch to the end of the list.
+func (ws *Watches) use(id uint64) *transactionWatch {
+	i := slices.IndexFunc(ws.list, func(w *transactionWatch) bool { return w.id == id })
 	if i < 0 {
 		return nil
 	}
-	w := x.watches[i]
-	x.watches = append(slices.Delete(x.watches, i, i+1), w)
+	w := ws.list[i]
+	ws.list = append(slices.Delete(ws.list, i, i+1), w)
 	return w
 }
 
-func (p *partition) watchTransactions(m replica.WatchTransactions) (answer replica.WatchTransactionsAnswer, err error) {
+// Watch begins, continues or ends the watch of a backup. A watch is valid only while the vnode
+// keeps the same incarnation.
+func (u *Keys) Watch(
+	m replica.WatchTransactions, incarnation uint64,
+) (answer replica.WatchTransactionsAnswer, err error) {
 	if m.Ends {
-		p.x.watches = slices.DeleteFunc(p.x.watches, func(w *transactionWatch) bool { return w.id == m.ID })
+		u.watches.list = slices.DeleteFunc(u.watches.list, func(w *transactionWatch) bool { return w.id == m.ID })
 		return answer, nil
 	}
 	if m.Round == 0 {
-		return answer, p.beginWatch(m.ID)
+		return answer, u.beginWatch(m.ID, incarnation)
 	}
-	answer.Keys, err = p.takeWatched(m)
+	answer.Keys, err = u.takeWatched(m, incarnation)
 	return answer, err
 }
 
 // beginWatch starts tracking this vnode's transactions for the backup with the given id, beginning
 // with the keys that are already part of one.
-func (p *partition) beginWatch(id uint64) error {
+func (u *Keys) beginWatch(id, incarnation uint64) error {
 	var unsettled []replica.Key
-	err := p.scanUnsettled(replica.Key{}, func(k replica.Key) bool {
+	err := u.scan(replica.Key{}, func(k replica.Key) bool {
 		unsettled = append(unsettled, k)
 		return true
 	})
 	if err != nil {
 		return err
 	}
-	if err := p.batch.AwaitRecords(unsettled); err != nil {
+	if err := u.batch.AwaitRecords(unsettled); err != nil {
 		return err
 	}
-	w := p.x.useWatch(id)
+	w := u.watches.use(id)
 	if w == nil {
-		if len(p.x.watches) == watchesMax {
-			p.x.watches = slices.Delete(p.x.watches, 0, 1)
+		if len(u.watches.list) == watchesMax {
+			u.watches.list = slices.Delete(u.watches.list, 0, 1)
 		}
 		w = &transactionWatch{id: id, vnodes: make(map[ring.PartitionID]*vnodeTransactionWatch)}
-		p.x.watches = append(p.x.watches, w)
+		u.watches.list = append(u.watches.list, w)
 	}
 	if w.isFull() {
 		w.bytes = 0
 	}
-	v := w.vnodes[p.id]
+	v := w.vnodes[u.batch.ID]
 	if v == nil { // otherwise the keys stay, because the request may be a late duplicate
 		v = &vnodeTransactionWatch{keys: make(map[replica.Key]watchedKeyState)}
-		w.vnodes[p.id] = v
+		w.vnodes[u.batch.ID] = v
 	}
-	v.incarnation = p.ownership.incarnation
+	v.incarnation = incarnation
 	v.nextRound = 0
 	for _, k := range unsettled {
-		s, err := p.batch.Load(k)
+		s, err := u.batch.Load(k)
 		if err != nil {
 			return err
 		}
-		w.update(p.id, k, s.Object)
+		w.update(u.batch.ID, k, s.Object)
 	}
 	v.nextRound = 1
 	return nil
@@ -163,16 +174,16 @@ func (p *partition) beginWatch(id uint64) error {
 
 // takeWatched returns the keys that have been part of a multi-key transaction since the round before
 // m.Round. The latest round may be repeated.
-func (p *partition) takeWatched(m replica.WatchTransactions) ([]replica.Key, error) {
-	w := p.x.useWatch(m.ID)
+func (u *Keys) takeWatched(m replica.WatchTransactions, incarnation uint64) ([]replica.Key, error) {
+	w := u.watches.use(m.ID)
 	if w == nil {
 		return nil, errNoWatch
 	}
 	if w.isFull() {
 		return nil, errWatchFull
 	}
-	v := w.vnodes[p.id]
-	if v == nil || v.incarnation != p.ownership.incarnation {
+	v := w.vnodes[u.batch.ID]
+	if v == nil || v.incarnation != incarnation {
 		return nil, errNoWatch
 	}
 	isRepeated := m.Round == v.nextRound-1
