@@ -20,7 +20,7 @@ func (p *partition) exportLog(m replica.ExportLog) error {
 			"bucket type %q keeps no change feed, which replication between sites requires",
 			c.Type)
 	}
-	l, err := p.ownChangeLog(c.Type)
+	l, err := p.objects.ownChangeLog(c.Type)
 	if err != nil {
 		return err
 	}

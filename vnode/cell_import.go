@@ -26,7 +26,7 @@ func (p *partition) importPage(m replica.Import) error {
 	progress := progressOf[importProgress](p)
 	if progress.next == 0 {
 		for _, item := range m.Items {
-			p.prefetchMerge(item.Key)
+			p.objects.prefetchMerge(item.Key)
 		}
 		if err := p.batch.Reads.Check(); err != nil {
 			return err
@@ -104,9 +104,9 @@ func (p *partition) importObject(
 		}
 	}
 	isOverruled := p.x.isOverruledLate(item.Key, merged)
-	p.prefetchMerge(item.Key)
+	p.objects.prefetchMerge(item.Key)
 	if isStaleHere || isStaleThere || isOverruled {
-		p.prefetchRepublish(item.Key)
+		p.objects.prefetchRepublish(item.Key)
 	}
 	if err := p.batch.Reads.EndReads(); err != nil {
 		return false, err
@@ -121,7 +121,7 @@ func (p *partition) importObject(
 	}
 	isChanged, err = p.merge(s, incoming, item.Object)
 	if err == nil && (isStaleHere || isStaleThere || isOverruled) {
-		err = p.republish(item.Key)
+		err = p.objects.republish(item.Key)
 	}
 	return isChanged, err
 }

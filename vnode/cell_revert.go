@@ -36,8 +36,8 @@ func (p *partition) revert(m replica.Revert) error {
 	}
 	progress := progressOf[revertProgress](p)
 	for _, item := range m.Items[progress.next:] {
-		p.prefetchMerge(item.Key)
-		p.prefetchRepublish(item.Key)
+		p.objects.prefetchMerge(item.Key)
+		p.objects.prefetchRepublish(item.Key)
 	}
 	if err := p.batch.Reads.EndReads(); err != nil {
 		return err
@@ -149,8 +149,8 @@ func (p *partition) replaceWith(s records.StoredObject, theirs causal.Object) er
 	}
 	p.history.CheckDots(theirs.Context)
 	p.history.MarkDrop(p.view.Types[s.Key.Type].Class)
-	if err := p.save(s, theirs, nil); err != nil {
+	if err := p.objects.save(s, theirs, nil); err != nil {
 		return err
 	}
-	return p.republish(s.Key)
+	return p.objects.republish(s.Key)
 }

@@ -3,7 +3,6 @@ package vnode
 import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
-	"github.com/ringd/ringd/vnode/internal/changelog"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
@@ -27,34 +26,11 @@ func (p *partition) changes(m replica.Changes) error {
 	if !m.Now && m.From.HasExpired(now, feed.Retention) {
 		return replica.ReasonPositionRefused.Errorf("the position has expired, because the reader has been behind for longer than the feed's retention: read from the start again, or delete the group")
 	}
-	l, err := p.ownChangeLog(m.Type)
+	l, err := p.objects.ownChangeLog(m.Type)
 	if err != nil {
 		return err
 	}
 	return p.respond(l.ReadFeed(m, p.ownership.incarnation))
-}
-
-// changeLog returns the change log of a bucket type that has a feed, and creates the log if needed.
-// While the vnode still copies data from other members, it creates none and returns nil: the copied
-// keys would crowd real changes out of the log.
-func (p *partition) changeLog(bucketType string) (*changelog.Log, error) {
-	l, err := p.logs.Current(bucketType)
-	if l != nil || err != nil {
-		return l, err
-	}
-	if role := p.ownership.role(); p.ownership.isIncomplete || !role.IsOwner || !p.ownership.slot.Holds(&role) {
-		return nil, nil
-	}
-	return p.logs.Begin(bucketType), nil
-}
-
-// ownChangeLog is like changeLog, but returns an error instead of a nil log.
-func (p *partition) ownChangeLog(bucketType string) (*changelog.Log, error) {
-	l, err := p.changeLog(bucketType)
-	if l == nil && err == nil {
-		err = replica.Errorf(replica.KindNotOwner, "member %v owns no slot of partition %d", p.view.Self, p.id)
-	}
-	return l, err
 }
 
 // digests answers with the digests of some objects. A member that serves a change feed reads the

@@ -173,9 +173,9 @@ func (p *partition) clearObjects(name string, from []byte) (last []byte, size in
 		return nil, 0, err
 	}
 	for _, f := range page {
-		p.prefetchSave(f.Key, f.Object)
+		p.objects.prefetchSave(f.Key, f.Object)
 		if f.Err != nil {
-			p.prefetchCorrupt(f.Key)
+			p.objects.prefetchCorrupt(f.Key)
 		}
 	}
 	err = p.batch.Reads.EndReads()
@@ -187,9 +187,9 @@ func (p *partition) clearObjects(name string, from []byte) (last []byte, size in
 		}
 		f.DiskKey = records.DataKey(p.id, f.Key)
 		if last = f.DiskKey; f.Err == nil {
-			err = p.save(f.StoredObject, causal.Object{}, nil)
+			err = p.objects.save(f.StoredObject, causal.Object{}, nil)
 		} else {
-			err = p.removeCorrupt(f.Key)
+			err = p.objects.removeCorrupt(f.Key)
 		}
 	}
 	return last, size, err

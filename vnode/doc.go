@@ -28,8 +28,8 @@
 // of ownership are in move.go.
 //
 // The type partition keeps its state in components, most of which are packages under
-// vnode/internal. The file derived.go updates them when a record changes, and resets them when
-// records are lost.
+// vnode/internal. The type objectStore updates them when a record changes (derived.go), and reset.go
+// resets them when records are lost.
 //
 // storage/keys.go lists the keys under which a vnode stores its records. The layout of each record
 // stands beside its encoder. DESIGN.md says why vnodes are built this way.

@@ -27,7 +27,7 @@ func (p *partition) dropBucket(m replica.DropBucket) error {
 		return err
 	}
 	for _, f := range page {
-		p.prefetchSave(f.Key, f.Object)
+		p.objects.prefetchSave(f.Key, f.Object)
 	}
 	if err := p.batch.Reads.EndReads(); err != nil {
 		return err
@@ -55,7 +55,7 @@ func (p *partition) dropBucket(m replica.DropBucket) error {
 		}
 		if outcome != causal.Unchanged {
 			f.DiskKey = p.batch.DiskKey(f.Key)
-			if err := p.save(f.StoredObject, after, nil); err != nil {
+			if err := p.objects.save(f.StoredObject, after, nil); err != nil {
 				return err
 			}
 		}
@@ -76,19 +76,4 @@ func (p *partition) checkMayDrop(bucketType string) error {
 			bucketType)
 	}
 	return p.view.CheckSpace(true)
-}
-
-// emptiedBytes is how many bytes a vnode removes without tombstones before it reports
-// NoticeEmptied. A smaller amount is not worth a compaction.
-const emptiedBytes = 64 << 10
-
-// countEmptied adds the size of s to the bytes that were freed by bucket drops (see emptiedBytes).
-// Call it when a bucket drop removes all values of s, even if this owner missed the drop and
-// applies it late.
-func (p *partition) countEmptied(s records.StoredObject) {
-	p.emptied += len(s.DiskKey) + max(len(s.Encoded), replica.SizeOf(s.Object).Bytes)
-	if p.emptied >= emptiedBytes {
-		p.emptied = 0
-		p.x.notices = append(p.x.notices, Notice{Kind: NoticeEmptied, Partition: p.id, Key: s.Key})
-	}
 }

@@ -119,5 +119,5 @@ var noticeKinds = [...]NoticeKind{
 	records.NewActor: NoticeNewActor, records.OwnDots: NoticeOwnDots, records.Skew: NoticeSkew,
 	records.HintStored: NoticeHintStored, records.HintDropped: NoticeHintDropped,
 	records.Scanned: NoticeScanned, records.Unindexed: NoticeUnindexed,
-	records.Unsettled: NoticeUnsettled,
+	records.Unsettled: NoticeUnsettled, records.Emptied: NoticeEmptied,
 }

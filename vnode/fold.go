@@ -66,10 +66,10 @@ func (p *partition) removeIfSeen(class int, s records.StoredObject) (isRemoved b
 	case !o.Live() && p.view.HasRecentTombstone(s.Key, o):
 		return false, nil
 	}
-	if err := p.beginRemoval(class, s); err != nil {
+	if err := p.objects.beginRemoval(class, s); err != nil {
 		return false, err
 	}
-	p.remove(s)
+	p.objects.remove(s)
 	return true, nil
 }
 
@@ -151,5 +151,5 @@ func (p *partition) saveSum(class int, k replica.Key, sum causal.Sibling) error 
 		return err
 	}
 	after := causal.Write(before.Object, ctx, sibling)
-	return p.save(before, after, causal.AppendObject(nil, after))
+	return p.objects.save(before, after, causal.AppendObject(nil, after))
 }

@@ -39,7 +39,7 @@ func (x *Executor) load(id ring.PartitionID) error {
 	for _, load := range [...]func() error{
 		p.indexes.Load, p.ownership.loadIncomplete, p.ownership.loadSlot, p.loadSeen, p.history.LoadImported,
 		p.trees.LoadCursor, p.trees.LoadSums, p.history.LoadClosed, p.loadActors,
-		p.trees.LoadRoots, p.unsettled.Load, p.indexFilled,
+		p.trees.LoadRoots, p.unsettled.Load, p.objects.indexFilled,
 	} {
 		if err := p.actOnLoss(load()); err != nil {
 			return err

@@ -47,7 +47,7 @@ func (p *partition) beginArrival(change SlotChange, move uint64) error {
 		case !hasObjects:
 			change.NothingToKeep()
 		case p.ownership.mayLackIndexes():
-			if err := p.reindex(); err != nil {
+			if err := p.objects.reindex(); err != nil {
 				return err
 			}
 		}
@@ -139,7 +139,7 @@ func (p *partition) leftovers() error {
 	// without a tree entry. Sparse trees find such objects by themselves.
 	needsEntries := answer.Fence != 0 && !p.trees.IsSparse()
 	if needsEntries && p.ownership.mayLackIndexes() {
-		if err := p.reindex(); err != nil {
+		if err := p.objects.reindex(); err != nil {
 			return err
 		}
 		p.answerAfterAll(answer)

@@ -29,19 +29,3 @@ func (o *ownership) advanceCursor(k replica.Key) {
 		o.saveSlot()
 	}
 }
-
-// indexFilled indexes the objects after the cursor. Releases up to 0.6 ingested the objects of a move
-// before the rest of their batch. If such a release has crashed in between, these objects lack their
-// index entries, and no anti-entropy session would find them. There are few objects after the cursor.
-func (p *partition) indexFilled() error {
-	if !p.ownership.slot.isFilling() {
-		return nil
-	}
-	for from, _ := p.ownership.afterCursor(); from != nil; {
-		var err error
-		if from, err = p.indexPage(from, p.history.Seen()); err != nil {
-			return err
-		}
-	}
-	return nil
-}

@@ -12,55 +12,55 @@ import (
 // functions for all its keys, and then calls EndReads. If one of them omits something, the executor
 // blocks on the disk, which the tests and the simulation treat as a failure.
 
-// prefetchSave prefetches the data that p.save needs to replace the given object of k.
-func (p *partition) prefetchSave(k replica.Key, before causal.Object) {
-	if !p.batch.Reads.MayFetch() {
+// prefetchSave prefetches the data that save needs to replace the given object of k.
+func (st *objectStore) prefetchSave(k replica.Key, before causal.Object) {
+	if !st.batch.Reads.MayFetch() {
 		return
 	}
-	t := p.view.Types[k.Type]
+	t := st.view.Types[k.Type]
 	if len(before.Context) > 0 && !before.Live() {
-		p.trees.PrefetchEntry(t.Class, k)
+		st.trees.PrefetchEntry(t.Class, k)
 	}
 	if len(t.Indexes) > 0 {
-		p.batch.PrefetchValues(k, before)
+		st.batch.PrefetchValues(k, before)
 	}
 	if t.Feed.IsOn() {
-		p.logs.Prefetch(k.Type)
+		st.logs.Prefetch(k.Type)
 	}
 }
 
-// prefetchMerge prefetches the record of k, and the data that p.save needs to replace it.
-func (p *partition) prefetchMerge(k replica.Key) { p.prefetchSave(k, p.batch.PrefetchObject(k)) }
+// prefetchMerge prefetches the record of k, and the data that save needs to replace it.
+func (st *objectStore) prefetchMerge(k replica.Key) { st.prefetchSave(k, st.batch.PrefetchObject(k)) }
 
-// prefetchPart prefetches the data that p.prepare needs for k, one key of a multi-key write.
-func (p *partition) prefetchPart(k replica.Key) {
-	o := p.batch.PrefetchObject(k)
-	p.batch.PrefetchValues(k, o)
-	p.prefetchSave(k, o)
+// prefetchPart prefetches the data that prepare needs for k, one key of a multi-key write.
+func (st *objectStore) prefetchPart(k replica.Key) {
+	o := st.batch.PrefetchObject(k)
+	st.batch.PrefetchValues(k, o)
+	st.prefetchSave(k, o)
 }
 
-// prefetchRepublish prefetches the data that p.republish needs after k was saved.
-func (p *partition) prefetchRepublish(k replica.Key) {
-	p.trees.PrefetchEntry(p.view.Types[k.Type].Class, k)
+// prefetchRepublish prefetches the data that republish needs after k was saved.
+func (st *objectStore) prefetchRepublish(k replica.Key) {
+	st.trees.PrefetchEntry(st.view.Types[k.Type].Class, k)
 }
 
 // prefetchCheck prefetches what checkObject reads.
-func (p *partition) prefetchCheck(k replica.Key, o causal.Object) {
-	t := p.view.Types[k.Type]
-	p.trees.PrefetchRepair(t.Class, k, o)
-	p.batch.Prefetch(records.GraveKey(p.id, k))
+func (st *objectStore) prefetchCheck(k replica.Key, o causal.Object) {
+	t := st.view.Types[k.Type]
+	st.trees.PrefetchRepair(t.Class, k, o)
+	st.batch.Prefetch(records.GraveKey(st.id, k))
 	if last := records.LastExpiry(o); last > 0 {
-		p.batch.Prefetch(records.ExpiryKey(p.id, last, k))
+		st.batch.Prefetch(records.ExpiryKey(st.id, last, k))
 	}
 	if len(t.Indexes) > 0 {
-		p.batch.PrefetchValues(k, o)
+		st.batch.PrefetchValues(k, o)
 	}
 }
 
 // prefetchCorrupt prefetches what removeCorrupt reads.
-func (p *partition) prefetchCorrupt(k replica.Key) {
-	p.trees.PrefetchEntry(p.view.Types[k.Type].Class, k)
-	p.batch.PrefetchRange(records.ValueRange(p.id, k))
+func (st *objectStore) prefetchCorrupt(k replica.Key) {
+	st.trees.PrefetchEntry(st.view.Types[k.Type].Class, k)
+	st.batch.PrefetchRange(records.ValueRange(st.id, k))
 }
 
 // awaitDrop prefetches what dropObjects needs in order to skip empty ranges, and then calls

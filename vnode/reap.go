@@ -129,7 +129,7 @@ func (p *partition) readReapPage(m replica.Reap, page *tombstoneGCProgress) erro
 		return err
 	}
 	for _, k := range keys {
-		p.prefetchMerge(k)
+		p.objects.prefetchMerge(k)
 	}
 	if err := p.batch.Reads.Check(); err != nil {
 		return err
@@ -191,7 +191,7 @@ func (p *partition) reapKey(k replica.Key, page *tombstoneGCProgress) error {
 		// The tombstone must stay in the Merkle tree, so restore its tree entry if that is missing.
 		// The vnode may have removed the entry while its version vector covered the deletion, and
 		// then cleared the vector after a loss of data.
-		if _, err := p.checkObject(k, s.Object, seen); err != nil {
+		if _, err := p.objects.checkObject(k, s.Object, seen); err != nil {
 			return err
 		}
 		answer.Kept++
@@ -207,7 +207,7 @@ func (p *partition) reapKey(k replica.Key, page *tombstoneGCProgress) error {
 		}
 		return nil
 	}
-	if err := p.beginRemoval(t.Class, s); err != nil {
+	if err := p.objects.beginRemoval(t.Class, s); err != nil {
 		return err
 	}
 	isNeeded := p.ownership.isIncomplete
@@ -222,7 +222,7 @@ func (p *partition) reapKey(k replica.Key, page *tombstoneGCProgress) error {
 		answer.Kept++
 		return nil
 	}
-	p.remove(s)
+	p.objects.remove(s)
 	answer.Reaped++
 	return nil
 }
@@ -282,12 +282,6 @@ func (p *partition) expired(m replica.Expired) error {
 	}
 	p.answerAfterAll(answer)
 	return nil
-}
-
-// needsReaping reports whether reap has to look at o from time to time: o is deleted, or it is an
-// increment that has yet to be compacted into its counter's total.
-func (p *partition) needsReaping(k replica.Key, o causal.Object) bool {
-	return len(o.Context) > 0 && (!o.Live() || p.counters.AwaitsFolding(k, o))
 }
 
 // feedTombstoneGCResult is the result of the last tombstone cleanup for a bucket type with a change feed.

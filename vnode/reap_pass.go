@@ -27,8 +27,11 @@ type tombstoneGCPass struct {
 	total replica.ReapAnswer
 	// waiting counts the tombstones that can't be removed until the unreachable owner
 	// (tombstoneGCPass.absent) runs anti-entropy again. The field open counts the other tombstones
-	// that were kept, plus the tombstone changes since the pass began.
+	// that were kept.
 	waiting, open int
+	// changesBefore is objectStore.tombstoneChanges when the pass began. Each later change counts as
+	// one more open tombstone.
+	changesBefore int
 }
 
 const (
@@ -46,9 +49,10 @@ const (
 // its result stays valid.
 func (p *partition) beginReapPass() {
 	r := tombstoneGCPass{
-		began:       p.view.Now,
-		incarnation: p.ownership.incarnation,
-		epoch:       p.view.Ring.OwnersChanged(p.id),
+		began:         p.view.Now,
+		incarnation:   p.ownership.incarnation,
+		epoch:         p.view.Ring.OwnersChanged(p.id),
+		changesBefore: p.objects.tombstoneChanges,
 	}
 	for _, id := range p.view.Ring.Owners(p.id) {
 		report := p.history.Peer(id)
@@ -73,7 +77,8 @@ func (p *partition) maySkipReapPass() bool {
 	report := p.history.Peer(r.absent)
 	isStillAbsent := report.ComparedAt.Equal(r.report.ComparedAt) && slices.Equal(report.Seen, r.report.Seen)
 	isValid := r.total.Done && r.incarnation == p.ownership.incarnation && r.epoch == p.view.Ring.OwnersChanged(p.id)
-	hasLittleWork := r.open*waitingPerOpen < r.waiting && r.open < openMax
+	open := r.open + p.objects.tombstoneChanges - r.changesBefore
+	hasLittleWork := open*waitingPerOpen < r.waiting && open < openMax
 	return isStillAbsent && isValid && hasLittleWork && p.view.Now.Sub(r.began) < skipReapFor
 }
 

@@ -81,10 +81,10 @@ func (p *partition) applyVerdicts(keys []replica.Key, verdicts []replica.Verdict
 	for i, k := range keys {
 		if removesSuspect(verdicts[i]) {
 			o := p.batch.PrefetchObject(k)
-			p.prefetchSave(k, o)
-			p.prefetchCheck(k, o)
+			p.objects.prefetchSave(k, o)
+			p.objects.prefetchCheck(k, o)
 			if isCorrupt := len(o.Context) == 0 && p.batch.PrefetchRecord(k) != nil; isCorrupt {
-				p.prefetchCorrupt(k)
+				p.objects.prefetchCorrupt(k)
 			}
 		}
 	}
@@ -130,7 +130,7 @@ func (p *partition) applyVerdict(k replica.Key, v replica.Verdict) error {
 func (p *partition) removeSuspect(k replica.Key, key []byte) error {
 	s, err := p.batch.LoadAt(k, key)
 	if records.IsCorrupt(err) {
-		if err := p.removeCorrupt(k); err != nil {
+		if err := p.objects.removeCorrupt(k); err != nil {
 			return err
 		}
 		p.loseCorrupt(k)
@@ -139,10 +139,10 @@ func (p *partition) removeSuspect(k replica.Key, key []byte) error {
 	if err != nil || len(s.Object.Context) == 0 {
 		return err
 	}
-	if _, err := p.checkObject(k, s.Object, nil); err != nil { // the Merkle tree may still lack the object
+	if _, err := p.objects.checkObject(k, s.Object, nil); err != nil { // the Merkle tree may still lack the object
 		return err
 	}
-	if err := p.save(s, causal.Object{}, nil); err != nil {
+	if err := p.objects.save(s, causal.Object{}, nil); err != nil {
 		return err
 	}
 	p.loseSuspect(s)

@@ -8,12 +8,12 @@ var causality = []Plant{
 		Source:  "Cassandra, and Riak without allow_mult: Kingsbury, Call me maybe, 2013",
 		Edits: []Edit{{
 			File: "vnode/store.go",
-			Old: `	return true, p.save(s, after, encoded)
+			Old: `	return true, p.objects.save(s, after, encoded)
 `,
 			New: `	if len(after.Siblings) > 1 {
 		after, encoded = causal.Fold(after, causal.FoldOptions{LastWriteWins: true}), nil
 	}
-	return true, p.save(s, after, encoded)
+	return true, p.objects.save(s, after, encoded)
 `,
 		}},
 		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"which was acknowledged or read", stale, counted}},

@@ -8,7 +8,7 @@ var drops = []Plant{
 		Name:    "drop-is-forgotten-with-seen",
 		Mistake: "an owner that empties its seen goes on answering reads, although another owner has missed a drop",
 		Edits: []Edit{{
-			File: "vnode/derived.go",
+			File: "vnode/reset.go",
 			Old:  ":= p.ownership.refutesDropped()",
 			New:  ":= false",
 		}},

@@ -63,7 +63,7 @@ var durability = []Plant{
 		Mistake: "a vnode that lost a record still says that it has seen its writes: the other owners' copies count as deleted",
 		Source:  "riak_kv#679 is of the same kind: causality outlives the data",
 		Edits: []Edit{{
-			File: "vnode/derived.go",
+			File: "vnode/reset.go",
 			Old: `	p.session = antiEntropySession{}
 	p.forgetSeen()
 `,
@@ -77,7 +77,7 @@ var durability = []Plant{
 		Name:    "seen-kept-when-a-slot-was-dropped",
 		Mistake: "a vnode that dropped its data still claims to have seen those writes, so it treats them as deleted when it gets a slot again",
 		Edits: []Edit{{
-			File: "vnode/derived.go",
+			File: "vnode/reset.go",
 			Old:  "	p.forgetSeen()\n}",
 			New:  "}",
 		}},

@@ -66,8 +66,8 @@ var indexes = []Plant{
 		Name:    "index-misses-filled-objects",
 		Mistake: "objects of a move that outlive their batch in a crash get no entries",
 		Edits: []Edit{{
-			File: "vnode/check.go",
-			Old:  "p.indexes.Change(k, causal.Object{}, o)",
+			File: "vnode/reindex.go",
+			Old:  "st.indexes.Change(k, causal.Object{}, o)",
 			New:  "nil",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestCrashWhileIndexedObjectsArrive"},

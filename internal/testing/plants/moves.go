@@ -8,7 +8,7 @@ var moves = []Plant{
 		Mistake: "objects of a move that release 0.6 has stored without the rest of their batch get no index entries, so no comparison finds them",
 		Edits: []Edit{{
 			File: "vnode/load.go",
-			Old:  " p.indexFilled,",
+			Old:  " p.objects.indexFilled,",
 			New:  "",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestObjectsOfAnInterruptedIngestionOfRelease06"},

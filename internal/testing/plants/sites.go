@@ -107,7 +107,7 @@ var sites = []Plant{
 		Name:    "site-keeps-imports-after-a-loss",
 		Mistake: "rule 9: a vnode that loses or drops its data still knows the writes of other sites",
 		Edits: []Edit{{
-			File: "vnode/derived.go",
+			File: "vnode/reset.go",
 			Old:  "bool { return true })",
 			New:  "bool { return false })",
 		}},

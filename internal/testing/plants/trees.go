@@ -72,8 +72,8 @@ var trees = []Plant{
 		Name:    "roots-miss-filled-objects",
 		Mistake: "objects of a move that outlast a crash without their batch are in no tree, so no comparison finds them",
 		Edits: []Edit{{
-			File: "vnode/check.go",
-			Old: `		p.trees.Invalidate()
+			File: "vnode/reindex.go",
+			Old: `		st.trees.Invalidate()
 `,
 			New: "",
 		}},

@@ -28,7 +28,7 @@ type Batch struct {
 // Event is something that a component of a vnode reports for the operator. The vnode turns it into a vnode.Notice.
 type Event struct {
 	Kind   EventKind
-	Key    replica.Key // set if Kind is Damaged
+	Key    replica.Key // set if Kind is Damaged or Emptied
 	Detail string
 }
 
@@ -47,6 +47,7 @@ const (
 	Scanned
 	Unindexed
 	Unsettled
+	Emptied
 )
 
 // ReportUnreadable reports that a record other than an object is corrupt or missing.
