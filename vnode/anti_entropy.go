@@ -70,7 +70,7 @@ func (p *partition) beginExchange(from ring.MemberID) error {
 		return e
 	}
 	p.session = antiEntropySession{with: from, until: p.view.Now.Add(sessionIdleTimeout)}
-	p.closeExpired()
+	p.once.closeExpired()
 	return p.status()
 }
 

@@ -30,7 +30,7 @@ func (p *partition) reapFolded(class int, s records.StoredObject, page *tombston
 		return p.reapRemovedSum(class, s)
 	}
 	_, name, err := crdt.CutObject(s.Key.Key)
-	if err != nil || crdt.DrawnAt(name).After(p.closedByAll(class)) {
+	if err != nil || crdt.DrawnAt(name).After(p.once.closedByAll(class)) {
 		return false, err
 	}
 	switch here, atAll, err := p.counters.IsFolded(s); {
@@ -89,7 +89,7 @@ func (p *partition) fold(class int, k replica.Key, page *tombstoneGCProgress) er
 	if p.nothingToFold == counter {
 		return nil
 	}
-	closed := p.closedByAll(class)
+	closed := p.once.closedByAll(class)
 	sum, isNew, err := p.nextSum(k, closed)
 	if err != nil {
 		return err
@@ -118,7 +118,7 @@ func (p *partition) foldCompared(m replica.FoldCounter) error {
 		return err
 	}
 	class := p.view.Types[m.Counter.Type].Class
-	closed := p.closedByAll(class)
+	closed := p.once.closedByAll(class)
 	if !m.UpTo.IsZero() && m.UpTo.Before(closed) {
 		closed = m.UpTo
 	}

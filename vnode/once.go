@@ -7,8 +7,11 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/crdt"
+	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/vnode/internal/counters"
+	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
 )
 
 // The id of an exactly-once request is stored with its effect: in the sibling, later in
@@ -19,31 +22,48 @@ import (
 // anti-entropy with A. Afterwards, B has everything that A will ever write for requests up to that
 // cutoff. So ids may be forgotten up to the earliest cutoff of all owners.
 
+// onceGuard decides whether a vnode may carry out an exactly-once request, and when it may forget
+// the request's id. It advances the vnode's cutoff, which the history stores.
+//
+// Invariant: while the vnode lacks data, it takes no such request and forgets no id.
+type onceGuard struct {
+	id        ring.PartitionID
+	view      *view.View
+	ownership *ownership // read-only
+	history   *history.History
+	counters  *counters.Counters
+	// settings is the executor's current cluster state, and is read-only. maxSkew is Config.MaxSkew.
+	settings *Installed
+	maxSkew  time.Duration
+	// runJob runs a job of this vnode (see Executor.runJob).
+	runJob func(name string, job func() error) error
+}
+
 // closingsPerWindow limits how often an owner advances its cutoff for old exactly-once requests,
 // because each advance writes to disk. The limit applies per Installed.OnceWindow.
 const closingsPerWindow = 8
 
 // checkNotExpired refuses an exactly-once request if the vnode can't tell whether an earlier
 // attempt was applied, for example because the request's id is too old.
-func (p *partition) checkNotExpired(w replica.Write) error {
+func (g *onceGuard) checkNotExpired(w replica.Write) error {
 	if !w.Once {
 		return nil
 	}
 	requestTime := w.Request.Time()
-	now := p.view.TimeOfDay
-	window := p.x.config.OnceWindow
+	now := g.view.TimeOfDay
+	window := g.settings.OnceWindow
 	switch {
-	case p.view.Types[w.Key.Type].HomeElsewhere && p.view.IsIncrement(w.Key):
+	case g.view.Types[w.Key.Type].HomeElsewhere && g.view.IsIncrement(w.Key):
 		return replica.Invalid("delivery",
 			"only the home site of bucket type %q takes increments that count exactly once: send the request there, or ask for at-least-once or at-most-once delivery", w.Key.Type)
-	case p.ownership.isIncomplete:
+	case g.ownership.isIncomplete:
 		return replica.Errorf(replica.KindStorage,
 			"member %v lost its data of partition %d, and can't tell yet whether the exactly-once request was already applied",
-			p.view.Self, p.id)
-	case requestTime.After(now.Add(p.x.config.MaxSkew)):
+			g.view.Self, g.id)
+	case requestTime.After(now.Add(g.maxSkew)):
 		return replica.Invalid("request_id", "has a timestamp %v in the future: correct the client's clock",
 			requestTime.Sub(now).Round(time.Second))
-	case requestTime.After(p.history.ClosedUpTo()):
+	case requestTime.After(g.history.ClosedUpTo()):
 		return nil
 	case requestTime.After(now.Add(-window)):
 		// The request is recent, yet older than this vnode's cutoff (ClosedUpTo), which was set
@@ -51,7 +71,7 @@ func (p *partition) checkNotExpired(w replica.Write) error {
 		// request.
 		return replica.Errorf(replica.KindNotOwner,
 			"member %v can't take exactly-once requests until its clock reaches %v again: the clock has gone back",
-			p.view.Self, p.history.ClosedUpTo().Add(window).UTC())
+			g.view.Self, g.history.ClosedUpTo().Add(window).UTC())
 	default:
 		return replica.Invalid("request_id",
 			"has expired: it was generated %v ago, and ids are remembered for %v (once_window). This attempt had no effect, and it is unknown whether an earlier one had",
@@ -62,74 +82,74 @@ func (p *partition) checkNotExpired(w replica.Write) error {
 // mayBeVoid reports whether w may be a retry of a write that was already applied and then
 // overwritten. A merge would drop such a retry. Any exactly-once write may be one, and so may a
 // write that is old enough for its client to have resent it.
-func (p *partition) mayBeVoid(w *replica.Write) bool {
+func (g *onceGuard) mayBeVoid(w *replica.Write) bool {
 	if w.Once {
 		return true
 	}
-	age := p.view.TimeOfDay.Sub(w.Request.Time())
-	return age >= replica.ResendAfterMin && age < p.x.config.OnceWindow && (w.Change == crdt.Put || w.Change == crdt.Assign)
+	age := g.view.TimeOfDay.Sub(w.Request.Time())
+	return age >= replica.ResendAfterMin && age < g.settings.OnceWindow && (w.Change == crdt.Put || w.Change == crdt.Assign)
 }
 
 // checkRequestsKept returns an error if w is an exactly-once request, and the key can't remember another request id.
-func (p *partition) checkRequestsKept(w replica.Write, before causal.Object) error {
+func (g *onceGuard) checkRequestsKept(w replica.Write, before causal.Object) error {
 	if !w.Once || slices.ContainsFunc(before.Spent, w.Request.Supersedes) {
 		return nil
 	}
 	what := "the key remembers"
 	kept := len(before.Spent)
-	limit := p.x.config.OnceIDsMax
-	if p.view.IsIncrement(w.Key) {
-		if err := p.awaitSummary(w.Key); err != nil {
+	limit := g.settings.OnceIDsMax
+	if g.view.IsIncrement(w.Key) {
+		if err := g.awaitSummary(w.Key); err != nil {
 			return err
 		}
-		increments, err := p.counters.Increments(w.Key)
+		increments, err := g.counters.Increments(w.Key)
 		if err != nil {
 			return err
 		}
 		what = "the counter remembers"
 		kept = increments
-		limit = p.x.config.OnceRecordsMax
+		limit = g.settings.OnceRecordsMax
 	}
 	if kept < limit {
 		return nil
 	}
 	e := replica.Errorf(replica.KindOverloaded,
 		"%s %d exactly-once requests, which is the limit (once_ids_max, once_records_max): they are forgotten after %v. Wait, use at-least-once delivery, or raise the setting",
-		what, kept, p.x.config.OnceWindow)
+		what, kept, g.settings.OnceWindow)
 	e.RetryAfter = time.Minute
 	return e
 }
 
 // closeExpired makes the vnode refuse exactly-once requests whose ids are older than Config.OnceWindow.
 // It does nothing if it did so recently.
-func (p *partition) closeExpired() {
-	window := p.x.config.OnceWindow
+func (g *onceGuard) closeExpired() {
+	window := g.settings.OnceWindow
 	if window == 0 {
 		return
 	}
-	if upTo := p.view.TimeReached.Add(-window); upTo.Sub(p.history.ClosedUpTo()) > window/closingsPerWindow {
-		p.history.CloseUpTo(upTo)
+	if upTo := g.view.TimeReached.Add(-window); upTo.Sub(g.history.ClosedUpTo()) > window/closingsPerWindow {
+		g.history.CloseUpTo(upTo)
 	}
 }
 
 // closedByAll returns the cutoff for forgetting the ids of exactly-once requests. If a request was
 // created up to that time, the vnode has merged all attempts of that request, and no longer needs
 // the request's id.
-func (p *partition) closedByAll(class int) time.Time {
-	if p.ownership.isIncomplete {
+func (g *onceGuard) closedByAll(class int) time.Time {
+	if g.ownership.isIncomplete {
 		return time.Time{}
 	}
-	return p.history.ClosedByAll(class)
+	return g.history.ClosedByAll(class)
 }
 
 // awaitSummary computes the summary of k's counter in a shared job, so that concurrent increments
 // don't each read all of the counter's records.
-func (p *partition) awaitSummary(k replica.Key) error {
-	if p.counters.HasSummary(k) {
+func (g *onceGuard) awaitSummary(k replica.Key) error {
+	if g.counters.HasSummary(k) {
 		return nil
 	}
-	return p.x.runJob(p.id, "summary "+string(records.DataKey(p.id, counters.Of(k))), func() error {
-		_, err := p.counters.Increments(k)
+	return g.runJob("summary "+string(records.DataKey(g.id, counters.Of(k))), func() error {
+		_, err := g.counters.Increments(k)
 		return err
 	})
 }

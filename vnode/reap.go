@@ -34,7 +34,7 @@ import (
 // order.
 func (p *partition) reap(m replica.Reap) error {
 	if !p.ownership.slot.isCopy {
-		p.closeExpired() // anti-entropy sessions do this too, but a partition with a single owner has no sessions
+		p.once.closeExpired() // anti-entropy sessions do this too, but a partition with a single owner has no sessions
 	}
 	page := progressOf[tombstoneGCProgress](p)
 	if !m.Started && !page.hasBegunPass {
@@ -213,7 +213,7 @@ func (p *partition) reapKey(k replica.Key, page *tombstoneGCProgress) error {
 	isNeeded := p.ownership.isIncomplete
 	if !p.ownership.slot.isCopy {
 		// The tombstone also stays while it holds the id of an exactly-once request whose retry may still arrive.
-		isNeeded = isNeeded || s.Object.Remembers(p.closedByAll(t.Class)) ||
+		isNeeded = isNeeded || s.Object.Remembers(p.once.closedByAll(t.Class)) ||
 			!p.history.HaveAllSeen(t.Class, k, s.Object.ToForget())
 	}
 	if isNeeded {

@@ -36,8 +36,8 @@ var once = []Plant{
 		Mistake: "an attempt is carried out after its request id was forgotten, so an increment is left out of the sum or counts twice",
 		Edits: []Edit{{
 			File: "vnode/once.go",
-			Old:  "case requestTime.After(p.history.ClosedUpTo()):",
-			New:  "case requestTime.After(p.history.ClosedUpTo()), !requestTime.After(now.Add(-window)):",
+			Old:  "case requestTime.After(g.history.ClosedUpTo()):",
+			New:  "case requestTime.After(g.history.ClosedUpTo()), !requestTime.After(now.Add(-window)):",
 		}},
 		Simulated: &Simulated{Seed: 19, Violations: []string{counted, "increments were acknowledged"}},
 		Tested:    &Tested{Package: "./vnode", Test: "TestClosedTimesOutlastACrash"},
