@@ -34,7 +34,7 @@ func (p *partition) dropBucket(m replica.DropBucket) error {
 	}
 	if len(m.Cut) > 0 {
 		p.history.MarkDrop(p.view.Types[m.From.Type].Class)
-		p.rememberDrop(m.From)
+		p.absence.rememberDrop(m.From)
 	}
 	answer := replica.DropBucketAnswer{Seen: p.history.Seen()}
 	for i, f := range page {

@@ -8,7 +8,7 @@ import (
 
 // readRange answers with a page of this partition's records.
 func (p *partition) readRange(m replica.Range) error {
-	if err := p.verifyIf(m.Verified, replica.Key{Type: m.Type, Bucket: m.Bucket}); err != nil {
+	if err := p.absence.verifyIf(m.Verified, replica.Key{Type: m.Type, Bucket: m.Bucket}); err != nil {
 		return err
 	}
 	answer, err := scan.Vnode{Batch: p.batch, Indexes: p.indexes}.Range(m)
