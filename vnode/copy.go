@@ -46,18 +46,18 @@ func (o *ownership) admitToCopy(m replica.Message) bool {
 // knownWithCopy returns m.Known, merged with this vnode's copy of the key if the write's context names
 // single values. A write can only replace such a value if the coordinator holds it, and the client may have
 // read it from this copy while no owner answers.
-func (p *partition) knownWithCopy(m replica.Coordinate) ([]byte, error) {
-	if !m.Everywhere || !p.ownership.slot.isCopy || len(m.Write.Context.Own) == 0 {
+func (pl *writePlanner) knownWithCopy(m replica.Coordinate) ([]byte, error) {
+	if !m.Everywhere || !pl.ownership.slot.isCopy || len(m.Write.Context.Own) == 0 {
 		return m.Known, nil
 	}
-	copied, err := p.batch.LoadWhole(m.Write.Key)
+	copied, err := pl.batch.LoadWhole(m.Write.Key)
 	if records.IsCorrupt(err) { // the write does not depend on the copy
 		return m.Known, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	known, err := p.withKnown(history.Fallback, m.Write.Key, copied, m.Known)
+	known, err := pl.withKnown(history.Fallback, m.Write.Key, copied, m.Known)
 	return causal.AppendObject(nil, known), err
 }
 

@@ -22,7 +22,8 @@
 //  4. The handler answers, either at once or when the writes that the answer reports are durable
 //     (answer.go).
 //
-// Writes get their dots in coordinate.go, and store.go merges objects that arrive from other vnodes.
+// The file coordinate.go handles a client's write, which gets its dot in write_planner.go. The file
+// store.go merges objects that arrive from other vnodes.
 // The comment of package [github.com/ringd/ringd/quorum] follows a write through both, and lists
 // its invariants. A fallback's work is in hint.go, anti-entropy is in anti_entropy.go, and changes
 // of ownership are in move.go.

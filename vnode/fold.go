@@ -146,7 +146,7 @@ func (p *partition) saveSum(class int, k replica.Key, sum causal.Sibling) error 
 	}
 	w := replica.Write{Key: before.Key, Change: crdt.Assign, Value: sum.Value, Meta: sum.Meta, Delete: sum.Tombstone}
 	ctx := causal.Context{Seen: before.Object.Context}
-	sibling, _, err := p.newSibling(history.Owner, class, before.Object, ctx, &replica.Coordinate{Write: w})
+	sibling, _, err := p.planner.newSibling(history.Owner, class, before.Object, ctx, &replica.Coordinate{Write: w})
 	if err != nil {
 		return err
 	}

@@ -107,7 +107,7 @@ func (p *partition) loadHintedPart(slots int, m replica.Coordinate) (hintedWrite
 	if _, isHere := before.HasRequest(w.Request); isHere && m.IfRepeated != replica.WriteRepeated {
 		return out, nil
 	}
-	out.known, err = p.knownWithCopy(m)
+	out.known, err = p.planner.knownWithCopy(m)
 	if err != nil {
 		return out, err
 	}
@@ -141,7 +141,7 @@ func (p *partition) prepareHinted(class int, part *hintedWrite, m replica.Coordi
 		return nil
 	}
 	m.Known = part.known
-	part.after, part.dot, err = p.write(history.Fallback, class, part.before, m)
+	part.after, part.dot, err = p.planner.write(history.Fallback, class, part.before, m)
 	return err
 }
 

@@ -13,16 +13,16 @@ import (
 // newSibling returns the sibling that a write adds to the old object (before). The sibling gets the
 // vnode's next dot, and a later timestamp than the old siblings. The second result lists the old
 // siblings that the write must keep (see setValue).
-func (p *partition) newSibling(
+func (pl *writePlanner) newSibling(
 	as history.VnodeRole, class int, before causal.Object, ctx causal.Context, m *replica.Coordinate,
 ) (causal.Sibling, []causal.Sibling, error) {
 	w := &m.Write
-	stamp := p.history.Stamp(before.Siblings)
+	stamp := pl.history.Stamp(before.Siblings)
 	s := causal.Sibling{
-		Dot: p.history.NextDot(as, class), Tombstone: w.Delete, ContentType: w.ContentType, Meta: w.Meta,
+		Dot: pl.history.NextDot(as, class), Tombstone: w.Delete, ContentType: w.ContentType, Meta: w.Meta,
 		Time: stamp, Request: w.Request, Expiry: w.Expiry, Once: w.Once,
 	}
-	kept, err := setValue(&s, before, ctx, m, p.view.TimeReached.UnixMilli())
+	kept, err := setValue(&s, before, ctx, m, pl.view.TimeReached.UnixMilli())
 	s.ValueSize = len(s.Value)
 	return s, kept, err
 }

@@ -40,7 +40,7 @@ var dataTypes = []Plant{
 		Name:    "removal-takes-what-was-added-beside-it",
 		Mistake: "a removal replaces all siblings at its coordinator, instead of only those that its context covers",
 		Edits: []Edit{{
-			File: "vnode/coordinate.go",
+			File: "vnode/write_planner.go",
 			Old:  "(m.Write.Change.Blind() && !m.Write.Delete)",
 			New:  "m.Write.Change.Blind()",
 		}},

@@ -60,7 +60,7 @@ var quorums = []Plant{
 		Name:    "delete-misses-a-named-value",
 		Mistake: "a deletion with a shortened context is acknowledged although it has not found the value that the context names: the value returns",
 		Edits: []Edit{{
-			File: "vnode/coordinate.go",
+			File: "vnode/write_planner.go",
 			Old:  "if w.Context.NamesUnknownWrite(o.Context, seen) {",
 			New:  "if w.Context.NamesUnknownWrite(o.Context, seen) && false {",
 		}},
