@@ -55,7 +55,7 @@ func (p *partition) reap(m replica.Reap) error {
 			return err
 		}
 		p.mergeTerms()
-		p.nothingToFold = replica.Key{}
+		p.folder.beginPage()
 	}
 	answer := &page.answer
 	for ; len(page.keys) > 0; page.keys = page.keys[1:] {
@@ -167,7 +167,7 @@ func (p *partition) reapKey(k replica.Key, page *tombstoneGCProgress) error {
 		}
 	}
 	if p.counters.AwaitsFolding(k, s.Object) {
-		switch isRemoved, err := p.reapFolded(t.Class, s, page); {
+		switch isRemoved, err := p.folder.reapFolded(t.Class, s, page); {
 		case records.IsCorrupt(err):
 			// One of the counter's increments is corrupt. Report it and go on: a read or the next
 			// tree check will find it too.

@@ -70,7 +70,7 @@ var once = []Plant{
 			New:  "len(dots) > 0",
 		}, {
 			File: "vnode/fold.go",
-			Old:  " || !p.history.HaveAllSeen(class, s.Key, o.Context):",
+			Old:  " || !f.history.HaveAllSeen(class, s.Key, o.Context):",
 			New:  ":",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestRecordsAreSummedUp"},
