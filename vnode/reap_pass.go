@@ -47,48 +47,48 @@ const (
 
 // beginReapPass starts a cleanup pass over the tombstones, and records the conditions under which
 // its result stays valid.
-func (p *partition) beginReapPass() {
+func (gc *tombstoneGC) beginReapPass() {
 	r := tombstoneGCPass{
-		began:         p.view.Now,
-		incarnation:   p.ownership.incarnation,
-		epoch:         p.view.Ring.OwnersChanged(p.id),
-		changesBefore: p.objects.tombstoneChanges,
+		began:         gc.view.Now,
+		incarnation:   gc.ownership.incarnation,
+		epoch:         gc.view.Ring.OwnersChanged(gc.id),
+		changesBefore: gc.objects.tombstoneChanges,
 	}
-	for _, id := range p.view.Ring.Owners(p.id) {
-		report := p.history.Peer(id)
+	for _, id := range gc.view.Ring.Owners(gc.id) {
+		report := gc.history.Peer(id)
 		isOldest := r.absent == ring.MemberID{} || report.ComparedAt.Before(r.report.ComparedAt)
-		if id != p.view.Self && isOldest {
+		if id != gc.view.Self && isOldest {
 			r.absent = id
 			r.report = report
 		}
 	}
-	p.reapPass = r
+	gc.reapPass = r
 }
 
 // maySkipReapPass reports whether another cleanup pass over the tombstones would have nearly the
 // same result as the last one.
-func (p *partition) maySkipReapPass() bool {
-	for _, feed := range p.feedReaps {
+func (gc *tombstoneGC) maySkipReapPass() bool {
+	for _, feed := range gc.feedReaps {
 		if !feed.isSkipped {
 			return false
 		}
 	}
-	r := &p.reapPass
-	report := p.history.Peer(r.absent)
+	r := &gc.reapPass
+	report := gc.history.Peer(r.absent)
 	isStillAbsent := report.ComparedAt.Equal(r.report.ComparedAt) && slices.Equal(report.Seen, r.report.Seen)
-	isValid := r.total.Done && r.incarnation == p.ownership.incarnation && r.epoch == p.view.Ring.OwnersChanged(p.id)
-	open := r.open + p.objects.tombstoneChanges - r.changesBefore
+	isValid := r.total.Done && r.incarnation == gc.ownership.incarnation && r.epoch == gc.view.Ring.OwnersChanged(gc.id)
+	open := r.open + gc.objects.tombstoneChanges - r.changesBefore
 	hasLittleWork := open*waitingPerOpen < r.waiting && open < openMax
-	return isStillAbsent && isValid && hasLittleWork && p.view.Now.Sub(r.began) < skipReapFor
+	return isStillAbsent && isValid && hasLittleWork && gc.view.Now.Sub(r.began) < skipReapFor
 }
 
-// countWaiting adds k's tombstone to the count of tombstones that wait for p.reapPass.absent, the
+// countWaiting adds k's tombstone to the count of tombstones that wait for gc.reapPass.absent, the
 // owner that has been out of contact longest. It does nothing if that owner is known to have merged
 // the writes that the tombstone's removal depends on (needed).
-func (p *partition) countWaiting(class int, k replica.Key, needed causal.Vector) {
-	r := &p.reapPass
-	isAsked := !p.ownership.slot.isCopy && slices.Contains(p.view.OwnersOf(p.id, class), r.absent)
-	if isAsked && !p.history.KnownBy(r.absent, k).Dominates(needed) {
+func (gc *tombstoneGC) countWaiting(class int, k replica.Key, needed causal.Vector) {
+	r := &gc.reapPass
+	isAsked := !gc.ownership.slot.isCopy && slices.Contains(gc.view.OwnersOf(gc.id, class), r.absent)
+	if isAsked && !gc.history.KnownBy(r.absent, k).Dominates(needed) {
 		r.waiting++
 	}
 }

@@ -73,7 +73,7 @@ var repairs = []Plant{
 			{
 				File: "vnode/reap.go",
 				Old: ` ||
-			!p.history.HaveAllSeen(t.Class, k, s.Object.ToForget())`,
+			!gc.history.HaveAllSeen(t.Class, k, s.Object.ToForget())`,
 			},
 		},
 		Simulated: &Simulated{Soon: true, Seed: 10065, Violations: []string{"lost some of what clients were told", "is back", "brought back", stale, counted}},
@@ -85,17 +85,17 @@ var repairs = []Plant{
 		Edits: []Edit{
 			{
 				File: "vnode/reap.go",
-				Old: `	seen := p.history.Known(k)
-	if !p.view.IsForgettable(k, s.Object, seen) {
+				Old: `	seen := gc.history.Known(k)
+	if !gc.view.IsForgettable(k, s.Object, seen) {
 `,
-				New: `	seen := p.history.Known(k)
-	if len(s.Object.Siblings) > 0 && p.view.Now.Sub(s.Object.Siblings[0].Time.Time()) < time.Second {
+				New: `	seen := gc.history.Known(k)
+	if len(s.Object.Siblings) > 0 && gc.view.Now.Sub(s.Object.Siblings[0].Time.Time()) < time.Second {
 `,
 			},
 			{
 				File: "vnode/reap.go",
 				Old: ` ||
-			!p.history.HaveAllSeen(t.Class, k, s.Object.ToForget())`,
+			!gc.history.HaveAllSeen(t.Class, k, s.Object.ToForget())`,
 			},
 		},
 		Simulated: &Simulated{Violations: []string{"lost some of what clients were told", "is back", counted}},

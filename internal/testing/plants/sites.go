@@ -53,8 +53,8 @@ var sites = []Plant{
 		Mistake: "rule 5: a tombstone goes although known does not cover the dots of other sites",
 		Edits: []Edit{{
 			File: "vnode/reap.go",
-			Old:  "\tseen := p.history.Known(k)\n",
-			New:  "\tseen, own := p.history.Known(k), s.Object.Context[:0:0]\n\tfor _, e := range s.Object.Context {\n\t\tif replica.ClassOf(e.Actor) == t.Class {\n\t\t\town = append(own, e)\n\t\t} else {\n\t\t\tseen = seen.Join(append(own[:0:0], e))\n\t\t}\n\t}\n",
+			Old:  "\tseen := gc.history.Known(k)\n",
+			New:  "\tseen, own := gc.history.Known(k), s.Object.Context[:0:0]\n\tfor _, e := range s.Object.Context {\n\t\tif replica.ClassOf(e.Actor) == t.Class {\n\t\t\town = append(own, e)\n\t\t} else {\n\t\t\tseen = seen.Join(append(own[:0:0], e))\n\t\t}\n\t}\n",
 		}, {
 			File: "vnode/reap.go",
 			Old:  "k, s.Object.ToForget())",

@@ -6,7 +6,7 @@ import (
 	"github.com/ringd/ringd/replica/register"
 )
 
-// stepForgetting stands in for vnode/strict_forget.go and for partition.reapKey.
+// stepForgetting stands in for vnode/strict_forget.go and for tombstoneGC.reapKey.
 func (r *run) stepForgetting(s *state, emit emit) {
 	if r.closers|r.reapers == 0 {
 		return
