@@ -38,7 +38,7 @@ func (p *partition) changes(m replica.Changes) error {
 func (p *partition) digests(m replica.Digests) error {
 	digests := make([]uint64, len(m.Keys))
 	for i, k := range m.Keys {
-		if have, ok := p.version(p.batch.DiskKey(k)); ok {
+		if have, ok := p.lookup.version(p.batch.DiskKey(k)); ok {
 			digests[i] = have.Digest
 			continue
 		}

@@ -43,7 +43,7 @@ var versions = []Plant{
 		Name:    "stores-over-any-version",
 		Mistake: "an owner stores without reading although it has another object than the coordinator had: a concurrent write is lost",
 		Edits: []Edit{{
-			File: "vnode/unread.go",
+			File: "vnode/version_lookup.go",
 			Old:  "have.IsPlain && have.Digest == m.Replaces.Digest",
 			New:  "have.IsPlain",
 		}},
