@@ -28,9 +28,10 @@
 // its invariants. A fallback's work is in hint.go, anti-entropy is in anti_entropy.go, and changes
 // of ownership are in move.go.
 //
-// The type partition keeps its state in components, most of which are packages under
-// vnode/internal. The type objectStore updates them when a record changes (derived.go), and reset.go
-// resets them when records are lost.
+// The type partition keeps its state in components, which partition.go lists in two layers. Those of
+// the lower layer each own one kind of state, and most are packages under vnode/internal. Those of
+// the upper layer do the work that needs several of them, such as saving an object (objectStore) or
+// removing tombstones (tombstoneGC). The file reset.go resets the components when records are lost.
 //
 // storage/keys.go lists the keys under which a vnode stores its records. The layout of each record
 // stands beside its encoder. DESIGN.md says why vnodes are built this way.

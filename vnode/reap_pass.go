@@ -82,7 +82,7 @@ func (gc *tombstoneGC) maySkipReapPass() bool {
 	return isStillAbsent && isValid && hasLittleWork && gc.view.Now.Sub(r.began) < skipReapFor
 }
 
-// countWaiting adds k's tombstone to the count of tombstones that wait for gc.reapPass.absent, the
+// countWaiting adds k's tombstone to the count of tombstones that wait for tombstoneGCPass.absent, the
 // owner that has been out of contact longest. It does nothing if that owner is known to have merged
 // the writes that the tombstone's removal depends on (needed).
 func (gc *tombstoneGC) countWaiting(class int, k replica.Key, needed causal.Vector) {

@@ -104,7 +104,7 @@ var durability = []Plant{
 			New:  "case replica.Store, replica.Coordinate, replica.Import, replica.Read:",
 		}, {
 			File: "vnode/read.go",
-			Old: `	if err := p.verifyIf(m.Verified, m.Key); err != nil {
+			Old: `	if err := p.absence.verifyIf(m.Verified, m.Key); err != nil {
 		return err
 	}
 	if p.readUnread(&m) {
