@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"fmt"
@@ -15,6 +15,8 @@ import (
 	"github.com/ringd/ringd/internal/format/counts"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
@@ -22,36 +24,24 @@ import (
 // testBucket is the bucket "b" of a type of its own.
 type testBucket struct {
 	t *testing.T
-	c *testCluster
+	c *membertest.Cluster
 	*ringdv1.BucketType
 }
 
-func (c *testCluster) bucketOf(t *testing.T, of *ringdv1.BucketType) testBucket {
+func bucketOf(t *testing.T, c *membertest.Cluster, of *ringdv1.BucketType) testBucket {
 	t.Helper()
 	of.Timeout = durationpb.New(time.Minute)
 	wait.Until(t, "the bucket type is created", func() bool {
-		_, err := admin.NewAdmin(c.members[0]).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: of})
-		_, exists := c.members[0].State().BucketType(of.Name) // an election may leave the outcome unknown
+		_, err := admin.NewAdmin(c.Members[0]).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: of})
+		_, exists := c.Members[0].State().BucketType(of.Name) // an election may leave the outcome unknown
 		return err == nil || exists
 	})
-	connect(t, c.members...)
+	membertest.Connect(t, c.Members...)
 	return testBucket{t, c, of}
 }
 
-// without calls f while some members refuse all messages of the others.
-func (c *testCluster) without(t *testing.T, f func(), away ...*Member) {
-	for _, m := range away {
-		c.filters[m].set(t, func(env replica.Envelope, back peer.Answerer) bool {
-			back.Answer(answerTo(env, refusal(replica.KindUnavailable)))
-			return true
-		})
-		defer c.filters[m].clear()
-	}
-	f()
-}
-
-func (b testBucket) do(at *Member, r proto.Message) (proto.Message, error) {
-	return at.core.Open(request.Program).Do(b.t.Context(), r)
+func (b testBucket) do(at *membertest.Member, r proto.Message) (proto.Message, error) {
+	return at.Core.Open(request.Program).Do(b.t.Context(), r)
 }
 
 func (b testBucket) key(name string) *ringdv1.Key {
@@ -63,7 +53,7 @@ func owners(n int) *ringdv1.WriteOptions {
 }
 
 // write gives a key a value, or adds the value to its set.
-func (b testBucket) write(at *Member, w int, name, value string) {
+func (b testBucket) write(at *membertest.Member, w int, name, value string) {
 	b.t.Helper()
 	var r proto.Message = &ringdv1.PutRequest{Key: b.key(name), Value: []byte(value), Options: owners(w)}
 	switch b.Data {
@@ -72,7 +62,7 @@ func (b testBucket) write(at *Member, w int, name, value string) {
 	case ringdv1.DataKind_DATA_KIND_COUNTER:
 		r = b.update(w, name, &ringdv1.Change{Change: &ringdv1.Change_Increment{Increment: 1}})
 	}
-	must(b.t, errOf(b.do(at, r)))
+	expect.NoError(b.t, expect.ErrOf(b.do(at, r)))
 }
 
 func (b testBucket) update(w int, name string, changes ...*ringdv1.Change) proto.Message {
@@ -87,25 +77,25 @@ func (b testBucket) deletion(w int, name string) proto.Message {
 	return b.update(w, name, &ringdv1.Change{Change: &ringdv1.Change_Clear{Clear: true}})
 }
 
-func (b testBucket) drop(at *Member) {
+func (b testBucket) drop(at *membertest.Member) {
 	b.t.Helper()
-	must(b.t, errOf(b.do(at, &ringdv1.DropBucketRequest{BucketType: b.Name, Bucket: []byte("b")})))
+	expect.NoError(b.t, expect.ErrOf(b.do(at, &ringdv1.DropBucketRequest{BucketType: b.Name, Bucket: []byte("b")})))
 }
 
 // lists checks the listings of keys and buckets at each pair of owners.
 func (b testBucket) lists(want ...string) {
 	b.t.Helper()
-	for i, away := range b.c.members {
+	for i, away := range b.c.Members {
 		var keys, buckets []string
-		s := b.c.members[(i+1)%3].core.Open(request.Program)
-		b.c.without(b.t, func() {
-			must(b.t, s.Keys(b.t.Context(), &ringdv1.ListKeysRequest{BucketType: b.Name, Bucket: []byte("b")}, func(page *ringdv1.ListKeysResponse) error {
+		s := b.c.Members[(i+1)%3].Core.Open(request.Program)
+		b.c.Without(b.t, func() {
+			expect.NoError(b.t, s.Keys(b.t.Context(), &ringdv1.ListKeysRequest{BucketType: b.Name, Bucket: []byte("b")}, func(page *ringdv1.ListKeysResponse) error {
 				for _, k := range page.Keys {
 					keys = append(keys, string(k))
 				}
 				return nil
 			}))
-			must(b.t, s.Buckets(b.t.Context(), &ringdv1.ListBucketsRequest{BucketType: b.Name}, func(page *ringdv1.ListBucketsResponse) error {
+			expect.NoError(b.t, s.Buckets(b.t.Context(), &ringdv1.ListBucketsRequest{BucketType: b.Name}, func(page *ringdv1.ListBucketsResponse) error {
 				for _, name := range page.Buckets {
 					buckets = append(buckets, string(name))
 				}
@@ -113,17 +103,17 @@ func (b testBucket) lists(want ...string) {
 			}))
 		}, away)
 		slices.Sort(keys)
-		equal(b.t, fmt.Sprintf("%s: keys without %s", b.Name, away.config.Name), keys, want)
-		equal(b.t, fmt.Sprintf("%s: buckets without %s", b.Name, away.config.Name), len(buckets), min(1, len(want)))
+		expect.Equal(b.t, fmt.Sprintf("%s: keys without %s", b.Name, away.Config.Name), keys, want)
+		expect.Equal(b.t, fmt.Sprintf("%s: buckets without %s", b.Name, away.Config.Name), len(buckets), min(1, len(want)))
 	}
 }
 
 func TestListingsAfterAMissedDrop(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
-	a, away := c.members[0], c.members[2]
+	c := membertest.StartCluster(t, 3)
+	a, away := c.Members[0], c.Members[2]
 	for _, of := range []*ringdv1.BucketType{{Name: "plain", Separator: "/"}, {Name: "sets", Data: ringdv1.DataKind_DATA_KIND_SET}} {
-		b := c.bucketOf(t, of)
+		b := bucketOf(t, c, of)
 		for i := range 40 {
 			b.write(a, 3, "k/", fmt.Sprint(i))
 			b.write(a, 3, fmt.Sprint("k/", i), "v")
@@ -131,24 +121,24 @@ func TestListingsAfterAMissedDrop(t *testing.T) {
 		if of.Data == ringdv1.DataKind_DATA_KIND_NONE {
 			b.write(a, 3, "large", strings.Repeat("v", 100<<10))
 		}
-		c.without(t, func() { b.drop(a) }, away)
+		c.Without(t, func() { b.drop(a) }, away)
 		b.lists()
-		c.without(t, func() { b.write(a, 2, "k/1", "new") }, away)
+		c.Without(t, func() { b.write(a, 2, "k/1", "new") }, away)
 		b.lists("k/1")
-		c.without(t, func() { b.drop(a) }, away)
-		must(t, errOf(b.do(away, &ringdv1.DeleteBucketTypeRequest{BucketType: b.Name})))
+		c.Without(t, func() { b.drop(a) }, away)
+		expect.NoError(t, expect.ErrOf(b.do(away, &ringdv1.DeleteBucketTypeRequest{BucketType: b.Name})))
 	}
 }
 
 // Each of two owners has missed another removal, so both hold an element of a set that is empty.
 func TestListingsOfAnEmptiedSet(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
-	a, b := c.members[0], c.bucketOf(t, &ringdv1.BucketType{Name: "sets", Data: ringdv1.DataKind_DATA_KIND_SET})
-	for _, away := range c.members[1:] {
-		b.write(a, 3, "k", away.config.Name)
-		removal := b.update(2, "k", &ringdv1.Change{Change: &ringdv1.Change_Remove{Remove: []byte(away.config.Name)}})
-		c.without(t, func() { must(t, errOf(b.do(a, removal))) }, away)
+	c := membertest.StartCluster(t, 3)
+	a, b := c.Members[0], bucketOf(t, c, &ringdv1.BucketType{Name: "sets", Data: ringdv1.DataKind_DATA_KIND_SET})
+	for _, away := range c.Members[1:] {
+		b.write(a, 3, "k", away.Config.Name)
+		removal := b.update(2, "k", &ringdv1.Change{Change: &ringdv1.Change_Remove{Remove: []byte(away.Config.Name)}})
+		c.Without(t, func() { expect.NoError(t, expect.ErrOf(b.do(a, removal))) }, away)
 	}
 	b.lists()
 
@@ -158,9 +148,9 @@ func TestListingsOfAnEmptiedSet(t *testing.T) {
 		for j := range 100 {
 			additions = append(additions, &ringdv1.Change{Change: &ringdv1.Change_Add{Add: fmt.Append(nil, i, j)}})
 		}
-		must(t, errOf(b.do(a, b.update(3, "long", additions...))))
+		expect.NoError(t, expect.ErrOf(b.do(a, b.update(3, "long", additions...))))
 	}
-	must(t, errOf(b.do(a, b.deletion(3, "long"))))
+	expect.NoError(t, expect.ErrOf(b.do(a, b.deletion(3, "long"))))
 	b.lists()
 	b.write(a, 3, "long", "the last")
 	b.lists("long")
@@ -169,49 +159,49 @@ func TestListingsOfAnEmptiedSet(t *testing.T) {
 // A deletion that one owner has hides a key from the majorities with that owner. A drop or a clear must not skip the key.
 func TestDropAfterDeletionsAtOneOwner(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
-	a := c.members[0]
+	c := membertest.StartCluster(t, 3)
+	a := c.Members[0]
 	for _, of := range []*ringdv1.BucketType{
 		{Name: "followed", FeedRetention: durationpb.New(time.Hour)},
 		{Name: "counters", Data: ringdv1.DataKind_DATA_KIND_COUNTER},
 		{Name: "sets", Data: ringdv1.DataKind_DATA_KIND_SET},
 		{Name: "agreed", Strict: true},
 	} {
-		b := c.bucketOf(t, of)
+		b := bucketOf(t, c, of)
 		var names []string // of keys that a coordinates, even if they are strict
 		for i := 0; len(names) < 2; i++ {
-			if k := (replica.Key{Type: b.Name, Bucket: "b", Key: fmt.Sprint(i)}); c.owner(a.State().ObjectPartition(k), 0) == a {
+			if k := (replica.Key{Type: b.Name, Bucket: "b", Key: fmt.Sprint(i)}); c.Owner(a.State().ObjectPartition(k), 0) == a {
 				names = append(names, k.Key)
 			}
 		}
 		// The owner that answers the drop together with a has the first value, and has never heard of the second.
-		c.without(t, func() { b.write(a, 2, names[0], "v") }, c.members[2])
-		c.without(t, func() { b.write(a, 2, names[1], "v") }, c.members[1])
-		for _, m := range c.members[1:] {
-			c.filters[m].set(t, func(env replica.Envelope, back peer.Answerer) bool {
+		c.Without(t, func() { b.write(a, 2, names[0], "v") }, c.Members[2])
+		c.Without(t, func() { b.write(a, 2, names[1], "v") }, c.Members[1])
+		for _, m := range c.Members[1:] {
+			c.Filters[m].Set(t, func(env replica.Envelope, back peer.Answerer) bool {
 				switch env.Message.(type) {
 				case replica.Read, replica.Parts:
 					return false
 				}
-				back.Answer(answerTo(env, refusal(replica.KindUnavailable)))
+				back.Answer(membertest.AnswerTo(env, membertest.Refusal(replica.KindUnavailable)))
 				return true
 			})
 		}
 		for _, name := range names {
 			if _, err := b.do(a, b.deletion(1, name)); !of.Strict {
-				must(t, err)
+				expect.NoError(t, err)
 			}
 		}
-		c.filters[c.members[1]].clear()
-		c.without(t, func() {
+		c.Filters[c.Members[1]].Clear()
+		c.Without(t, func() {
 			if of.Data != ringdv1.DataKind_DATA_KIND_SET {
 				b.drop(a)
 				return
 			}
 			for _, name := range names {
-				must(t, errOf(b.do(a, b.deletion(2, name))))
+				expect.NoError(t, expect.ErrOf(b.do(a, b.deletion(2, name))))
 			}
-		}, c.members[2])
+		}, c.Members[2])
 		b.lists()
 	}
 }

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"context"
@@ -10,7 +10,8 @@ import (
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/admin"
-	"github.com/ringd/ringd/internal/member/maintenance"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
@@ -63,108 +64,109 @@ func (o sendOp) Step(_ time.Time, e replica.Event) handoff.Effects {
 	return handoff.Effects{Sends: []replica.Send{o.send}}
 }
 
-// carryOut has a maintenance runner carry out one action, and returns the outcome.
-func carryOut(ctx context.Context, t *testing.T, k *maintenance.Runner, action any) upkeep.Done {
-	t.Helper()
-	ended := make(chan upkeep.Done, 1)
-	k.Do(ctx, upkeep.Action{ID: 42, Do: action}, func(done upkeep.Done) { ended <- done })
-	done := receive(t, "the end of an action", ended)
-	equal(t, "id", done.ID, 42)
-	return done
-}
-
 // The keeper reports the true outcome of each action. The machine drops data after some actions, so a failure
 // that counts as a success can lose writes.
 func TestActions(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 2)
-	a, b, ctx := c.owner(3, 0), c.owner(3, 1), t.Context()
-	atB, store := c.filters[b], &faultyStore{Engine: openStoreIn(t, t.TempDir())}
+	c := membertest.StartCluster(t, 2)
+	a, b, ctx := c.Owner(3, 0), c.Owner(3, 1), t.Context()
+	atB, store := c.Filters[b], &faultyStore{Engine: membertest.OpenStoreIn(t, t.TempDir())}
 	do := func(ctx context.Context, action any) upkeep.Done {
-		return carryOut(ctx, t, a.newMaintenance(store), action)
+		return membertest.CarryOut(ctx, t, a.NewMaintenance(store), action)
 	}
-	read := replica.Send{Seq: 7, To: b.dir.ID(), Fallback: true, Message: replica.Read{Key: key("k")}}
+	read := replica.Send{Seq: 7, To: b.ID, Fallback: true, Message: replica.Read{Key: membertest.Key("k")}}
 
 	t.Run("ask", func(t *testing.T) {
-		held := hold[replica.Read](t, atB)
-		done := async(func() upkeep.Done {
+		held := membertest.Hold[replica.Read](t, atB)
+		done := wait.Async(func() upkeep.Done {
 			return do(ctx, upkeep.Ask{To: read.To, Partition: 3, Fallback: true, Message: read.Message})
 		})
-		h := receive(t, "the read", held)
-		checkEnvelope(t, h, a, answerWithin)
-		h.answer(refusal(replica.KindStorage))
-		failsWith(t, "answer", failureOf(receive(t, "the end", done).Answer), replica.KindStorage)
-		equal(t, "answer to a lost message", do(ctx, upkeep.Ask{Message: read.Message}).Answer, nil)
+		h := wait.Receive(t, "the read", held)
+		checkEnvelope(t, h, a, membertest.AnswerWithin)
+		h.Answer(membertest.Refusal(replica.KindStorage))
+		expect.FailsWith(t, "answer", membertest.FailureOf(wait.Receive(t, "the end", done).Answer), replica.KindStorage)
+		expect.Equal(t, "answer to a lost message", do(ctx, upkeep.Ask{Message: read.Message}).Answer, nil)
 	})
 	t.Run("transfer", func(t *testing.T) {
 		transfer := upkeep.Transfer{Partition: 3, Op: sendOp{send: read}}
-		must(t, do(ctx, transfer).Err)
+		expect.NoError(t, do(ctx, transfer).Err)
 		for kind := range replica.KindCorrupt + 1 {
-			refuse[replica.Read](t, atB, kind, always)
-			failsWith(t, "refused", do(ctx, transfer).Err, kind)
+			membertest.Refuse[replica.Read](t, atB, kind, membertest.Always)
+			expect.FailsWith(t, "refused", do(ctx, transfer).Err, kind)
 		}
-		held := hold[replica.Read](t, atB)
-		failsWith(t, "cancelled", do(cancelled(), transfer).Err, replica.KindUnavailable)
-		checkEnvelope(t, receive(t, "the read", held), a, answerWithin)
+		held := membertest.Hold[replica.Read](t, atB)
+		expect.FailsWith(t, "cancelled", do(membertest.Cancelled(), transfer).Err, replica.KindUnavailable)
+		checkEnvelope(t, wait.Receive(t, "the read", held), a, membertest.AnswerWithin)
 	})
 	t.Run("a running transfer is listed", func(t *testing.T) {
-		held := hold[replica.Read](t, atB)
-		op := sendOp{read, handoff.Progress{Kind: handoff.KindMove, Partition: 3, Slot: 1, From: a.dir.ID(), To: read.To, Done: 4, Total: 5, Bytes: 6}}
-		done := async(func() error { return carryOut(ctx, t, a.maintenance, upkeep.Transfer{Partition: 3, Op: op}).Err })
-		h := receive(t, "the read", held)
+		held := membertest.Hold[replica.Read](t, atB)
+		op := sendOp{read, handoff.Progress{Kind: handoff.KindMove, Partition: 3, Slot: 1, From: a.ID, To: read.To, Done: 4, Total: 5, Bytes: 6}}
+		done := wait.Async(func() error {
+			return membertest.CarryOut(ctx, t, a.Maintenance, upkeep.Transfer{Partition: 3, Op: op}).Err
+		})
+		h := wait.Receive(t, "the read", held)
 		got := a.Transfers().Running[0]
-		equal(t, "transfer", got, admin.Transfer{Kind: "move", Partition: 3, Slot: 1, From: a.dir.ID(), To: read.To, Done: 4, Total: 5, Bytes: 6, Elapsed: got.Elapsed.Abs(), Limit: admin.LimitMembers})
-		h.answer(replica.ReadAnswer{})
-		equal(t, "error", receive(t, "the end", done), nil)
+		expect.Equal(t, "transfer", got, admin.Transfer{Kind: "move", Partition: 3, Slot: 1, From: a.ID, To: read.To, Done: 4, Total: 5, Bytes: 6, Elapsed: got.Elapsed.Abs(), Limit: admin.LimitMembers})
+		h.Answer(replica.ReadAnswer{})
+		expect.Equal(t, "error", wait.Receive(t, "the end", done), nil)
 	})
 	t.Run("give back", func(t *testing.T) {
-		lone, keys := keyIn(a, "lone", 3), []replica.Key{keyIn(a, "default", 3), keyIn(a, "default", 3)}
-		setRecord(t, store, dataKey(3, lone), object(1))
-		setRecord(t, store, dataKey(3, keys[0]), object(pageBytes))
-		setRecord(t, store, dataKey(3, keys[1]), object(1))
-		g := upkeep.GiveBack{Partition: 3, Slot: 1, Owner: b.dir.ID(), Types: a.State().BucketTypes}
-		refuse[replica.Transfer](t, atB, replica.KindStorage, 1)
-		failsWith(t, "the first of two pages is refused", do(ctx, g).Err, replica.KindStorage)
-		must(t, do(ctx, g).Err)
-		equal(t, "keys at the owner", []bool{holds(b, keys[0]), holds(b, keys[1]), holds(b, lone)}, []bool{true, true, false})
+		lone, keys := membertest.KeyIn(a, "lone", 3), []replica.Key{membertest.KeyIn(a, "default", 3), membertest.KeyIn(a, "default", 3)}
+		membertest.SetRecord(t, store, membertest.DataKey(3, lone), membertest.Object(1))
+		membertest.SetRecord(t, store, membertest.DataKey(3, keys[0]), membertest.Object(membertest.PageBytes))
+		membertest.SetRecord(t, store, membertest.DataKey(3, keys[1]), membertest.Object(1))
+		g := upkeep.GiveBack{Partition: 3, Slot: 1, Owner: b.ID, Types: a.State().BucketTypes}
+		membertest.Refuse[replica.Transfer](t, atB, replica.KindStorage, 1)
+		expect.FailsWith(t, "the first of two pages is refused", do(ctx, g).Err, replica.KindStorage)
+		expect.NoError(t, do(ctx, g).Err)
+		expect.Equal(t, "keys at the owner", []bool{membertest.Holds(b, keys[0]), membertest.Holds(b, keys[1]), membertest.Holds(b, lone)}, []bool{true, true, false})
 		store.err = errDisk
-		says(t, do(ctx, g).Err, errDisk.Error())
+		expect.Says(t, do(ctx, g).Err, errDisk.Error())
 		store.err = nil
 		// The scan now ends at a record that is not sent, so only the context shows that it was incomplete.
-		setRecord(t, store, dataKey(3, key("0")), []byte("damaged"))
-		says(t, do(cancelled(), g).Err, context.Canceled.Error())
-		must(t, do(ctx, g).Err)
+		membertest.SetRecord(t, store, membertest.DataKey(3, membertest.Key("0")), []byte("damaged"))
+		expect.Says(t, do(membertest.Cancelled(), g).Err, context.Canceled.Error())
+		expect.NoError(t, do(ctx, g).Err)
 	})
 	t.Run("reclaim", func(t *testing.T) {
-		must(t, do(ctx, upkeep.Reclaim{Partition: 3}).Err)
-		equal(t, "ranges", store.reclaimed, storage.HeldRanges(3))
+		expect.NoError(t, do(ctx, upkeep.Reclaim{Partition: 3}).Err)
+		expect.Equal(t, "ranges", store.reclaimed, storage.HeldRanges(3))
 		store.err = errDisk
-		equal(t, "error", do(ctx, upkeep.Reclaim{Partition: 3}).Err, errDisk)
+		expect.Equal(t, "error", do(ctx, upkeep.Reclaim{Partition: 3}).Err, errDisk)
 		store.err = nil
 	})
 	t.Run("delete", func(t *testing.T) {
-		w := writeOf(key("expired"), "")
-		put(t, a, w.Key, "v")
-		w.Delete, w.IfMatch, w.Context.Seen = true, true, get(t, a, w.Key).Context
-		put(t, a, w.Key, "renewed")
-		failsWith(t, "a renewed key", do(ctx, upkeep.Delete{Write: w}).Err, replica.KindPrecondition)
-		w.Context.Seen = get(t, a, w.Key).Context
-		must(t, do(ctx, upkeep.Delete{Write: w}).Err)
-		equal(t, "values", values(t, a, w.Key), nil)
-		equal(t, "deletions", metric(t, a.observer.Registry(), "expired_deleted_total"), 1)
+		w := membertest.WriteOf(membertest.Key("expired"), "")
+		membertest.Put(t, a, w.Key, "v")
+		w.Delete, w.IfMatch, w.Context.Seen = true, true, membertest.Get(t, a, w.Key).Context
+		membertest.Put(t, a, w.Key, "renewed")
+		expect.FailsWith(t, "a renewed key", do(ctx, upkeep.Delete{Write: w}).Err, replica.KindPrecondition)
+		w.Context.Seen = membertest.Get(t, a, w.Key).Context
+		expect.NoError(t, do(ctx, upkeep.Delete{Write: w}).Err)
+		expect.Equal(t, "values", membertest.Values(t, a, w.Key), nil)
+		expect.Equal(t, "deletions", a.Metric(t, "expired_deleted_total"), 1)
 	})
 	t.Run("propose", func(t *testing.T) {
 		create := upkeep.Propose{Command: state.Command{CreateBucketType: new(replica.NewBucketType("new", 1))}}
-		agree(t, func() error { return do(ctx, create).Err })
-		must(t, errOf(a.BucketType(ctx, "new")))
-		remove := upkeep.Propose{Command: state.Command{RemoveMember: &state.RemoveMember{ID: a.dir.ID()}}}
-		equal(t, "removing an owner fails", do(ctx, remove).Err != nil, true)
+		membertest.Agree(t, func() error { return do(ctx, create).Err })
+		expect.NoError(t, expect.ErrOf(a.BucketType(ctx, "new")))
+		remove := upkeep.Propose{Command: state.Command{RemoveMember: &state.RemoveMember{ID: a.ID}}}
+		expect.Equal(t, "removing an owner fails", do(ctx, remove).Err != nil, true)
 	})
 	t.Run("a corrupt record is restored", func(t *testing.T) {
-		k := keyIn(a, "default", 4)
-		storeAt(t, b, k)
-		setRecord(t, a.data.Engine(), dataKey(4, k), []byte("damaged"))
-		failsWith(t, "read", failureOf(ask(t, a, a, 4, replica.Read{Key: k})), replica.KindCorrupt)
-		wait.Until(t, "the record is restored", func() bool { return metric(t, a.observer.Registry(), "records_restored_total") == 1 })
+		k := membertest.KeyIn(a, "default", 4)
+		membertest.StoreAt(t, b, k)
+		membertest.SetRecord(t, a.Store.Engine(), membertest.DataKey(4, k), []byte("damaged"))
+		expect.FailsWith(t, "read", membertest.FailureOf(membertest.Ask(t, a, a, 4, replica.Read{Key: k})), replica.KindCorrupt)
+		wait.Until(t, "the record is restored", func() bool { return a.Metric(t, "records_restored_total") == 1 })
 	})
+}
+
+// checkEnvelope checks a message that a member has sent to a fallback for partition 3.
+func checkEnvelope(t *testing.T, h membertest.HeldMessage, from *membertest.Member, within time.Duration) {
+	t.Helper()
+	if h.From != from.ID || h.Epoch != from.State().Ring.Epoch() || h.Partition != 3 || !h.Fallback ||
+		h.Deadline.IsZero() || time.Until(h.Deadline) > within {
+		t.Errorf("envelope: %+v", h.Envelope)
+	}
 }

@@ -2,47 +2,12 @@ package member
 
 import (
 	"fmt"
-	"log/slog"
-	"net"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/internal/member/ports"
+	"github.com/ringd/ringd/internal/testing/expect"
 )
-
-// TestTellsReachableAddresses: a member that listens on all addresses tells others one of the
-// host's.
-func TestTellsReachableAddresses(t *testing.T) {
-	t.Parallel()
-	ip, err := ports.HostAddress(slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Skip(err)
-	}
-	for _, all := range []string{"0.0.0.0:0", "[::]:0", ":0"} {
-		m := startMemberWith(t, "all", func(c *Config) {
-			c.Listen, c.Gossip, c.HTTP, c.Insecure = all, all, all, true
-		})
-		at := m.Endpoints()
-		for _, addr := range []string{at.GRPC, at.Gossip, at.HTTP} {
-			if host, _, err := net.SplitHostPort(addr); err != nil || host != ip {
-				t.Errorf("with --listen %s it tells others %+v: not %s", all, at, ip)
-			}
-		}
-		if got := m.State().Members[m.dir.ID()].GRPC; got != at.GRPC {
-			t.Errorf("the cluster knows it at %s, not at %s", got, at.GRPC)
-		}
-	}
-}
-
-// TestStartsWithoutItsNameInDNS: some orchestrators publish it once the member is ready.
-func TestStartsWithoutItsNameInDNS(t *testing.T) {
-	t.Parallel()
-	m := startMemberWith(t, "unknown", func(c *Config) { c.Advertise = "unknown.invalid:7600" })
-	if at := m.Endpoints(); at.GRPC != "unknown.invalid:7600" || !strings.HasPrefix(at.Gossip, "127.0.0.1:") {
-		t.Errorf("it tells others %+v", at)
-	}
-}
 
 func TestRefusesAddresses(t *testing.T) {
 	for says, change := range map[string]func(*Config){
@@ -73,10 +38,10 @@ func TestAdvertise(t *testing.T) {
 	} {
 		config := Config{Advertise: c.advertise, Gossip: c.listen + ":2"}
 		at, err := config.reachable(Endpoints{GRPC: c.listen + ":1", HTTP: c.listen + ":3", Redis: c.listen + ":4"})
-		must(t, err)
+		expect.NoError(t, err)
 		at.Gossip, err = config.gossipHost(t.Context(), at)
-		must(t, err)
-		equal(t, "addresses", fmt.Sprint(at), c.want)
+		expect.NoError(t, err)
+		expect.Equal(t, "addresses", fmt.Sprint(at), c.want)
 	}
 }
 

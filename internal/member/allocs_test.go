@@ -2,7 +2,7 @@
 
 // The race detector makes the runtime allocate more.
 
-package member
+package member_test
 
 import (
 	"fmt"
@@ -16,13 +16,16 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/replica"
 )
 
 // rawCodec passes encoded messages through, so that a client allocates next to nothing.
 type rawCodec struct{}
 
-func (rawCodec) Name() string                  { return "proto" }
+func (rawCodec) Name() string { return "proto" }
+
 func (rawCodec) Marshal(v any) ([]byte, error) { return v.([]byte), nil }
 
 // Unmarshal appends to v. Messages that are joined decode as one with the items of all.
@@ -45,16 +48,16 @@ func allocationsOf(t *testing.T, stream grpc.ClientStream, request func(*ringdv1
 		}
 		var err error
 		encoded[i], err = proto.Marshal(frame)
-		must(t, err)
+		expect.NoError(t, err)
 	}
 	received, counted := make([]byte, 0, frames*perFrame*256), 0
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for _, frame := range encoded {
-		must(t, stream.SendMsg(frame))
+		expect.NoError(t, stream.SendMsg(frame))
 		for range perFrame {
 			for counted == len(received) {
-				must(t, stream.RecvMsg(&received))
+				expect.NoError(t, stream.RecvMsg(&received))
 			}
 			_, _, size := protowire.ConsumeField(received[counted:])
 			counted += size
@@ -62,7 +65,7 @@ func allocationsOf(t *testing.T, stream grpc.ClientStream, request func(*ringdv1
 	}
 	runtime.ReadMemStats(&after)
 	answers := new(ringdv1.PipelineResponses)
-	must(t, proto.Unmarshal(received, answers))
+	expect.NoError(t, proto.Unmarshal(received, answers))
 	for _, a := range answers.Responses {
 		if a.GetPut() == nil && !a.GetGet().GetFound() {
 			t.Fatalf("an answer: %v", a)
@@ -75,13 +78,13 @@ func allocationsOf(t *testing.T, stream grpc.ClientStream, request func(*ringdv1
 // last_write_wins, n=3, many in flight. It prints the counts with -v. It is not parallel, because it counts the whole
 // process. Each figure is the lowest of several rounds, since background work only adds to it.
 func TestAllocationsOfThreeMembers(t *testing.T) {
-	c := startCluster(t, 3)
+	c := membertest.StartCluster(t, 3)
 	newest := replica.NewBucketType("newest", 3)
 	newest.LastWriteWins = true
-	c.create(t, newest)
-	stream, err := plainConn(t, c.members[0]).NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true},
+	c.Create(t, newest)
+	stream, err := membertest.Dial(t, c.Members[0], "").NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true},
 		ringdv1.KV_Pipeline_FullMethodName, grpc.ForceCodec(rawCodec{}))
-	must(t, err)
+	expect.NoError(t, err)
 	timeout, writes := durationpb.New(time.Minute), 0
 	for _, kind := range []struct {
 		name    string

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"context"
@@ -17,6 +17,9 @@ import (
 	"github.com/ringd/ringd/internal/feature/backup/vault"
 	"github.com/ringd/ringd/internal/feature/bulk/records"
 	"github.com/ringd/ringd/internal/feature/bulk/retry"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/crdt"
@@ -25,41 +28,41 @@ import (
 
 // backedUpCluster makes backups only when the test asks for one.
 type backedUpCluster struct {
-	*testCluster
+	*membertest.Cluster
 	t     *testing.T
 	vault *vault.Vault // of the first member
 }
 
 // startBackedUp starts a member for each of the places.
 func startBackedUp(t *testing.T, places ...string) *backedUpCluster {
-	c := &backedUpCluster{testCluster: new(testCluster), t: t}
+	c := &backedUpCluster{Cluster: new(membertest.Cluster), t: t}
 	keyFile := newBackupKey(t)
 	var join []string
 	for i, place := range places {
 		v, err := vault.Open(vault.Config{Location: place, KeyFile: keyFile})
-		must(t, err)
-		must(t, errOf(v.Mark(t.Context())))
-		m := startMemberWith(t, string(rune('a'+i)), func(config *Config) {
+		expect.NoError(t, err)
+		expect.NoError(t, expect.ErrOf(v.Mark(t.Context())))
+		m := membertest.StartWith(t, string(rune('a'+i)), func(config *member.Config) {
 			config.Replicas = len(places)
 			config.BackupTo = place
 			config.BackupKeyFile = keyFile
 		}, join...)
-		c.members = append(c.members, m)
+		c.Members = append(c.Members, m)
 		if i == 0 {
 			c.vault = v
 			join = []string{m.Endpoints().GRPC}
-			c.set(t, func(s *state.Settings) { s.AntiEntropyEvery, s.BackupEvery = 0, 0 })
+			c.Set(t, func(s *state.Settings) { s.AntiEntropyEvery, s.BackupEvery = 0, 0 })
 		}
 	}
-	share(t, c.members...)
-	commitAll(t, c.members[0], nil)
-	connect(t, c.members...)
+	membertest.Share(t, c.Members...)
+	membertest.CommitAll(t, c.Members[0], nil)
+	membertest.Connect(t, c.Members...)
 	return c
 }
 
 func (c *backedUpCluster) awaitBackup() {
 	c.t.Helper()
-	m := c.members[0]
+	m := c.Members[0]
 	var asked *ringdv1.AskForBackupResponse
 	wait.For(c.t, "a backup", func(ctx context.Context) (err error) {
 		b := m.State().Backups
@@ -67,7 +70,7 @@ func (c *backedUpCluster) awaitBackup() {
 			return nil
 		}
 		if asked == nil || b.Run >= asked.Run && b.Runner.IsZero() {
-			asked, err = m.backups.AskForBackup(ctx, new(ringdv1.AskForBackupRequest))
+			asked, err = m.Backups.AskForBackup(ctx, new(ringdv1.AskForBackupRequest))
 		}
 		return fmt.Errorf("%+v, %v", b, err)
 	})
@@ -79,26 +82,26 @@ func (c *backedUpCluster) backUp() (_ *backupfile.Backup, deletions int) {
 	t.Helper()
 	c.awaitBackup()
 	all, err := c.vault.AllClusters(t.Context())
-	must(t, err)
+	expect.NoError(t, err)
 	made, _, err := all[0].List(t.Context())
-	must(t, err)
+	expect.NoError(t, err)
 	chain, err := all[0].Chain(t.Context(), made[len(made)-1], nil)
-	must(t, err)
-	equal(t, "the owners have written it", chain.HasSections(), true)
+	expect.NoError(t, err)
+	expect.Equal(t, "the owners have written it", chain.HasSections(), true)
 	merged, err := chain.Merge()
-	must(t, err)
+	expect.NoError(t, err)
 	nextValue := func() *ringdv1.Record {
 		for ; ; deletions++ {
 			r, err := merged.Next()
-			must(t, err)
+			expect.NoError(t, err)
 			if !r.GetDeleted() {
 				return r
 			}
 		}
 	}
-	live := records.BulkClient{Client: c.members[0].Client(), RetryPolicy: retry.Policy{RetryFor: time.Minute}, Workers: 1}
+	live := records.BulkClient{Client: c.Members[0].Client(), RetryPolicy: retry.Policy{RetryFor: time.Minute}, Workers: 1}
 	for page, err := range live.Scan(t.Context(), records.Sections(chain.Last().BucketTypes, chain.Last().Partitions), "") {
-		must(t, err)
+		expect.NoError(t, err)
 		for _, want := range page.Records {
 			if got := nextValue(); !proto.Equal(got, want) {
 				t.Fatalf("the backup has %.200v, want %.200v", got, want)
@@ -112,7 +115,7 @@ func (c *backedUpCluster) backUp() (_ *backupfile.Backup, deletions int) {
 }
 
 func (c *backedUpCluster) bucket(bucketType string) *client.Bucket {
-	return c.members[0].Client().BucketType(bucketType).Bucket("b")
+	return c.Members[0].Client().BucketType(bucketType).Bucket("b")
 }
 
 func (c *backedUpCluster) update(bucketType, key string, changes ...client.Change) {
@@ -121,39 +124,39 @@ func (c *backedUpCluster) update(bucketType, key string, changes ...client.Chang
 }
 
 func (c *backedUpCluster) redis(lines string) {
-	replies, _ := executeInTime(c.t, c.members[0], lines)
+	replies, _ := membertest.RedisInTime(c.t, c.Members[0], lines)
 	c.t.Logf("%.20s: %s", lines, replies)
 }
 
 func TestOwnersBackUpChangesOfEveryKind(t *testing.T) {
 	t.Parallel()
 	c := startBackedUp(t, t.TempDir())
-	m := c.members[0]
-	awaitRedisType(t, m)
+	m := c.Members[0]
+	membertest.AwaitRedisType(t, m)
 	for name, kind := range map[string]crdt.Kind{"set": crdt.Set, "counter": crdt.Counter, "map": crdt.Map} {
 		bucketType := replica.NewBucketType(name, 1)
 		bucketType.Data.Kind = kind
-		c.create(t, bucketType)
+		c.Create(t, bucketType)
 	}
 	for _, name := range []string{"same", "changed", "deleted"} {
-		put(t, m, key(name), strings.Repeat(name, 1000))
+		membertest.Put(t, m, membertest.Key(name), strings.Repeat(name, 1000))
 		c.update("set", "k", client.Add(name))
 		c.update("counter", name, client.Increment(1))
 		c.update("map", "k", client.In(name, client.Add("")), client.In(name, client.Increment(2)))
 	}
-	put(t, m, replica.Key{Type: replica.DefaultBucketType, Bucket: "dropped", Key: "k"}, "v")
+	membertest.Put(t, m, replica.Key{Type: replica.DefaultBucketType, Bucket: "dropped", Key: "k"}, "v")
 	for range 14 {
 		c.redis("rpush large" + strings.Repeat(" "+strings.Repeat("v", 10_000), 10))
 	}
 	c.redis("mset {t}a 1 {t}b 2 gone 3")
 	c.backUp()
 	idle, _ := c.backUp()
-	equal(t, "what an idle cluster stores", idle.Totals.Changed, 0)
+	expect.Equal(t, "what an idle cluster stores", idle.Totals.Changed, 0)
 
-	put(t, m, key("changed"), "sibling")
-	put(t, m, key("brief"), "v")
+	membertest.Put(t, m, membertest.Key("changed"), "sibling")
+	membertest.Put(t, m, membertest.Key("brief"), "v")
 	for _, name := range []string{"deleted", "brief"} {
-		wait.For(t, "a deletion", func(ctx context.Context) error { return errOf(c.bucket("default").Delete(ctx, name)) })
+		wait.For(t, "a deletion", func(ctx context.Context) error { return expect.ErrOf(c.bucket("default").Delete(ctx, name)) })
 	}
 	wait.For(t, "a drop", m.Client().Bucket("dropped").Drop)
 	c.update("set", "k", client.Remove("deleted"), client.Add("new"))
@@ -161,12 +164,12 @@ func TestOwnersBackUpChangesOfEveryKind(t *testing.T) {
 	wait.For(t, "an increment", func(ctx context.Context) error {
 		return c.bucket("counter").Counter("changed").Increment(ctx, 2, client.Deliver(client.ExactlyOnce))
 	})
-	c.create(t, replica.NewStrictBucketType("strict", 1))
-	wait.For(t, "a strict put", func(ctx context.Context) error { return errOf(c.bucket("strict").Put(ctx, "k", nil)) })
+	c.Create(t, replica.NewStrictBucketType("strict", 1))
+	wait.For(t, "a strict put", func(ctx context.Context) error { return expect.ErrOf(c.bucket("strict").Put(ctx, "k", nil)) })
 	changes, deletions := c.backUp()
-	equal(t, "full pieces", len(changes.Layers[0].Full), 0)
-	equal(t, "changed records", changes.Totals.Changed, 4)
-	equal(t, "deletions", deletions, 4)
+	expect.Equal(t, "full pieces", len(changes.Layers[0].Full), 0)
+	expect.Equal(t, "changed records", changes.Totals.Changed, 4)
+	expect.Equal(t, "deletions", deletions, 4)
 
 	c.redis("ltrim large 0 40; del {t}a gone")
 	wait.For(t, "a drop", c.bucket("counter").Drop)
@@ -178,16 +181,16 @@ func TestOwnersBackUpChangesOfEveryKind(t *testing.T) {
 func TestAScheduledBackupWorksWithAFullDisk(t *testing.T) {
 	t.Parallel()
 	c := startBackedUp(t, t.TempDir())
-	m := c.members[0]
+	m := c.Members[0]
 	if m.Disk().FreeBytes <= 0 {
 		t.Skip("the file system does not report its size")
 	}
-	awaitRedisType(t, m)
-	put(t, m, key("k"), "v")
+	membertest.AwaitRedisType(t, m)
+	membertest.Put(t, m, membertest.Key("k"), "v")
 	for range 14 {
 		c.redis("rpush large" + strings.Repeat(" "+strings.Repeat("v", 10_000), 10))
 	}
-	c.set(t, func(s *state.Settings) { s.DiskReserveBytes = 1 << 60 })
+	c.Set(t, func(s *state.Settings) { s.DiskReserveBytes = 1 << 60 })
 	wait.Until(t, "the disk is full", func() bool { return m.Disk().Full })
 	c.backUp()
 }
@@ -198,11 +201,11 @@ func TestPiecesHaveWhatTheirOwnersHaveMissed(t *testing.T) {
 	// In each partition, each owner misses a write that the two others have.
 	write := func() {
 		for p := range ring.PartitionID(8) {
-			for _, missing := range c.members {
-				store := replica.Store{Key: keyIn(missing, replica.DefaultBucketType, p), Object: object(1)}
-				for _, m := range c.members {
+			for _, missing := range c.Members {
+				store := replica.Store{Key: membertest.KeyIn(missing, replica.DefaultBucketType, p), Object: membertest.Object(1)}
+				for _, m := range c.Members {
 					if m != missing {
-						must(t, failureOf(ask(t, m, m, p, store)))
+						expect.NoError(t, membertest.FailureOf(membertest.Ask(t, m, m, p, store)))
 					}
 				}
 			}
@@ -211,29 +214,29 @@ func TestPiecesHaveWhatTheirOwnersHaveMissed(t *testing.T) {
 	write()
 	c.backUp()
 	write()
-	stop(t, c.members[2])
+	membertest.Stop(t, c.Members[2])
 	last, _ := c.backUp()
-	equal(t, "the kind", last.Kind(), "changes")
-	equal(t, "the records", last.Totals.Records, 48)
+	expect.Equal(t, "the kind", last.Kind(), "changes")
+	expect.Equal(t, "the records", last.Totals.Records, 48)
 }
 
 func TestAPlaceThatIsNotSharedIsNoticed(t *testing.T) {
 	t.Parallel()
 	c := startBackedUp(t, t.TempDir(), t.TempDir())
 	for p := range ring.PartitionID(8) {
-		put(t, c.members[0], keyIn(c.members[0], replica.DefaultBucketType, p), "v")
+		membertest.Put(t, c.Members[0], membertest.KeyIn(c.Members[0], replica.DefaultBucketType, p), "v")
 	}
 	c.awaitBackup()
-	clusterState := c.members[0].State().Backups
+	clusterState := c.Members[0].State().Backups
 	if !strings.Contains(clusterState.Problem, "don't share the same backup storage") {
 		t.Errorf("the problem is %q", clusterState.Problem)
 	}
-	v, err := vault.Open(vault.Config{Location: clusterState.Last.Place, KeyFile: c.members[0].config.BackupKeyFile})
-	must(t, err)
+	v, err := vault.Open(vault.Config{Location: clusterState.Last.Place, KeyFile: c.Members[0].Config.BackupKeyFile})
+	expect.NoError(t, err)
 	all, err := v.AllClusters(t.Context())
-	must(t, err)
+	expect.NoError(t, err)
 	made, faults, err := all[0].Verify(t.Context(), nil)
-	must(t, err)
-	equal(t, "faults", len(faults), 0)
-	equal(t, "the records", made[0].Totals.Records, 8)
+	expect.NoError(t, err)
+	expect.Equal(t, "faults", len(faults), 0)
+	expect.Equal(t, "the records", made[0].Totals.Records, 8)
 }

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"context"
@@ -11,7 +11,9 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/feature/backup/vault"
+	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/internal/testing/kubemock"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
@@ -19,7 +21,7 @@ import (
 
 func newBackupKey(t *testing.T) string {
 	path := filepath.Join(t.TempDir(), "key")
-	must(t, vault.AddKey(path))
+	expect.NoError(t, vault.AddKey(path))
 	return path
 }
 
@@ -33,22 +35,22 @@ func TestBackupFlagsAreChecked(t *testing.T) {
 		{"s4://bucket", key, "", "s3://BUCKET/PREFIX"},
 		{"s3://bucket?endpoint=http://127.0.0.1:1", key, missing, "reading the credentials"},
 	} {
-		config := configOf(t, "a")
+		config := membertest.ConfigOf(t, "a")
 		config.BackupTo, config.BackupKeyFile, config.BackupCredentialsFile = c.to, c.key, c.credentials
-		says(t, config.Validate(), c.want)
+		expect.Says(t, config.Validate(), c.want)
 	}
 }
 
 func TestAPodStartsWithABrokenBackupSecret(t *testing.T) {
 	t.Parallel()
-	api, c := kubemock.Start(t, "ringd", 3), configOf(t, "ringd-0")
+	api, c := kubemock.Start(t, "ringd", 3), membertest.ConfigOf(t, "ringd-0")
 	c.Kubernetes, c.KubernetesAPI, c.KubernetesAccountDir = true, api.Addr, api.AccountDir
 	c.BackupTo, c.BackupKeyFile = "s4://bucket", filepath.Join(t.TempDir(), "missing")
-	says(t, c.Validate(), "s3://BUCKET/PREFIX")
+	expect.Says(t, c.Validate(), "s3://BUCKET/PREFIX")
 
 	c.BackupTo, c.Replicas = t.TempDir(), 1
-	m := startConfig(t, c)
-	commitAll(t, m, nil)
+	m := membertest.StartConfig(t, c)
+	membertest.CommitAll(t, m, nil)
 	wait.For(t, "the status names the cause", func(ctx context.Context) error {
 		h, err := m.Client().Monitor().Health(ctx, new(ringdv1.HealthRequest))
 		if err == nil && !strings.Contains(h.GetBackups().String(), "reading the keys") {
@@ -60,10 +62,10 @@ func TestAPodStartsWithABrokenBackupSecret(t *testing.T) {
 
 func TestAMemberWarnsOfAMistypedBackupLocation(t *testing.T) {
 	t.Parallel()
-	c := configOf(t, "a")
+	c := membertest.ConfigOf(t, "a")
 	c.BackupTo = filepath.Join(t.TempDir(), "mistyped")
 	c.BackupKeyFile = newBackupKey(t)
-	m := startConfig(t, c)
+	m := membertest.StartConfig(t, c)
 	wait.For(t, "the warning", func(ctx context.Context) error {
 		r, err := m.Client().Monitor().Events(ctx, new(ringdv1.EventsRequest))
 		if err == nil && !strings.Contains(r.String(), "backup_location_unusable") {
@@ -78,20 +80,20 @@ func TestScheduledBackups(t *testing.T) {
 	t.Parallel()
 	ca, place := proctest.NewCA(t), vault.Config{Location: t.TempDir(), KeyFile: newBackupKey(t)}
 	v, err := vault.Open(place)
-	must(t, err)
+	expect.NoError(t, err)
 	defer v.Close()
-	must(t, errOf(v.Mark(t.Context())))
-	start := func(name, keyFile string, join ...string) *Member {
-		c := securedConfig(t, ca, name, join...)
+	expect.NoError(t, expect.ErrOf(v.Mark(t.Context())))
+	start := func(name, keyFile string, join ...string) *membertest.Member {
+		c := membertest.SecuredConfig(t, ca, name, join...)
 		c.BackupTo, c.BackupKeyFile, c.Alarms.Patience = place.Location, keyFile, 0.01
 		c.BackupSkipBucketTypes = []string{"cache", "absent"}
-		return startConfig(t, c)
+		return membertest.StartConfig(t, c)
 	}
 	a := start("a", newBackupKey(t))
-	commitAll(t, a, nil)
+	membertest.CommitAll(t, a, nil)
 	set := func(name, value string) {
 		wait.For(t, name, func(ctx context.Context) error {
-			return errOf(a.Client().Admin().UpdateSettings(ctx, &ringdv1.UpdateSettingsRequest{Values: map[string]string{name: value}}))
+			return expect.ErrOf(a.Client().Admin().UpdateSettings(ctx, &ringdv1.UpdateSettingsRequest{Values: map[string]string{name: value}}))
 		})
 	}
 	await := func(what string, holds func(b *ringdv1.BackupStatus, alarm string) bool) {
@@ -112,15 +114,15 @@ func TestScheduledBackups(t *testing.T) {
 	}
 	put := func(key string, size int) {
 		wait.For(t, "a put", func(ctx context.Context) error {
-			return errOf(a.Client().Bucket("b").Put(ctx, key, []byte(strings.Repeat("v", size))))
+			return expect.ErrOf(a.Client().Bucket("b").Put(ctx, key, []byte(strings.Repeat("v", size))))
 		})
 	}
 	put("small", 1)
-	agree(t, func() error {
+	membertest.Agree(t, func() error {
 		return a.Apply(t.Context(), state.Command{CreateBucketType: new(replica.NewBucketType("cache", 1))})
 	})
 	wait.For(t, "a put into the cache", func(ctx context.Context) error {
-		return errOf(a.Client().BucketType("cache").Bucket("b").Put(ctx, "k", []byte("v")))
+		return expect.ErrOf(a.Client().BucketType("cache").Bucket("b").Put(ctx, "k", []byte("v")))
 	})
 	set("backup_every", "1s")
 	await("the alarm names the wrong key", func(_ *ringdv1.BackupStatus, alarm string) bool {
@@ -129,23 +131,23 @@ func TestScheduledBackups(t *testing.T) {
 
 	b := start("b", place.KeyFile, a.Endpoints().GRPC)
 	await("b makes backups in turn", func(b *ringdv1.BackupStatus, _ string) bool { return b.GetLast().GetKind() == "changes" })
-	wait.Until(t, "a serves the metrics of b's backups", func() bool { return metric(t, a.observer.Registry(), "backup_size_bytes") > 0 })
-	equal(t, "the interval in the metrics", metric(t, a.observer.Registry(), "backup_interval_seconds"), 1)
+	wait.Until(t, "a serves the metrics of b's backups", func() bool { return a.Metric(t, "backup_size_bytes") > 0 })
+	expect.Equal(t, "the interval in the metrics", a.Metric(t, "backup_interval_seconds"), 1)
 	set("backup_every", "1h") // on a busy machine, a run takes so long that each backup is stale otherwise
 	await("the alarm has ended", func(_ *ringdv1.BackupStatus, alarm string) bool { return alarm == "" })
-	equal(t, "the audit log of b", securedMember{Member: b}.auditText(t), "")
+	expect.Equal(t, "the audit log of b", membertest.Secured{Member: b}.AuditText(t), "")
 
 	// b stops in a run that would take minutes. Member a has the right key by then.
 	set("backup_every", "0")
 	await("the last run has ended", func(b *ringdv1.BackupStatus, _ string) bool { return b.GetEvery().GetSeconds() == 0 && b.Runner == "" })
 	key, err := os.ReadFile(place.KeyFile)
-	must(t, err)
-	must(t, os.WriteFile(a.config.BackupKeyFile, key, 0o600))
+	expect.NoError(t, err)
+	expect.NoError(t, os.WriteFile(a.Config.BackupKeyFile, key, 0o600))
 	set("transfer_rate", "64KiB")
 	// Other work takes the whole budget, which allows a burst.
 	busy, endBusy := context.WithCancel(t.Context())
 	defer endBusy()
-	budget := a.maintenance
+	budget := a.Maintenance
 	go func() {
 		for busy.Err() == nil {
 			budget.AwaitBudget(busy, 32<<20)
@@ -155,29 +157,29 @@ func TestScheduledBackups(t *testing.T) {
 		put(fmt.Sprint(i), 1<<20)
 	}
 	asked, err := ringdv1.NewBackupsClient(a.Client().Conn()).AskForBackup(t.Context(), new(ringdv1.AskForBackupRequest))
-	must(t, err)
+	expect.NoError(t, err)
 	wait.Until(t, "the run begins", func() bool { return a.State().Backups.Run == asked.Run })
-	runner, config := a, a.config
-	if a.State().Backups.Runner == b.dir.ID() {
-		runner, config = b, b.config
+	runner, config := a, a.Config
+	if a.State().Backups.Runner == b.ID {
+		runner, config = b, b.Config
 	}
 	set("backup_every", "1h")
-	stop(t, runner)
+	membertest.Stop(t, runner)
 	endBusy()
-	config.Listen, config.Gossip, config.Logger = runner.Endpoints().GRPC, runner.Endpoints().Gossip, discard
-	if restarted := startConfig(t, config); runner == a {
+	config.Listen, config.Gossip, config.Logger = runner.Endpoints().GRPC, runner.Endpoints().Gossip, membertest.Discard
+	if restarted := membertest.StartConfig(t, config); runner == a {
 		a = restarted
 	}
 	set("transfer_rate", "1GiB")
 	await("the backup is made after all", func(b *ringdv1.BackupStatus, _ string) bool { return b.GetLast().GetRun() > asked.Run })
 
 	all, err := v.AllClusters(t.Context())
-	must(t, err)
+	expect.NoError(t, err)
 	made, faults, err := all[0].Verify(t.Context(), nil)
-	must(t, err)
-	equal(t, "faults", len(faults), 0)
+	expect.NoError(t, err)
+	expect.Equal(t, "faults", len(faults), 0)
 	last := made[len(made)-1]
-	equal(t, "the number", last.Number(), a.State().Backups.Last.Number)
-	equal(t, "the records", last.Totals.Records, 5)
-	equal(t, "the kind of the first backup that the owner writes", last.Kind(), "full")
+	expect.Equal(t, "the number", last.Number(), a.State().Backups.Last.Number)
+	expect.Equal(t, "the records", last.Totals.Records, 5)
+	expect.Equal(t, "the kind of the first backup that the owner writes", last.Kind(), "full")
 }

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"errors"
@@ -13,12 +13,14 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/membertest"
 )
 
 // TestRequestsBeforeTheFirstCommit: requests fail at once, and the error says what to do.
 func TestRequestsBeforeTheFirstCommit(t *testing.T) {
 	t.Parallel()
-	m := startMemberWith(t, "a", func(c *Config) { c.Partitions, c.Replicas = 8, 2 })
+	m := membertest.StartWith(t, "a", func(c *member.Config) { c.Partitions, c.Replicas = 8, 2 })
 	saysWhatToDo := func(what string, err error) {
 		t.Helper()
 		for _, words := range []string{"until there are 2 (there are 1)", "commit the first plan"} {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/peer/wire"
+	"github.com/ringd/ringd/internal/testing/expect"
 )
 
 // Validate accepts each setting up to its limit, and names the setting beyond it.
@@ -57,9 +58,9 @@ func TestValidate(t *testing.T) {
 			c.DataDir = "unused"
 			change(&c)
 			if words == "" {
-				must(t, c.Validate())
+				expect.NoError(t, c.Validate())
 			} else {
-				says(t, c.Validate(), words)
+				expect.Says(t, c.Validate(), words)
 			}
 		}
 	}
@@ -70,7 +71,7 @@ func TestDefaultAddresses(t *testing.T) {
 	for listen, want := range map[string]string{"[::1]:10": "[::1]:11 [::1]:12", "[::1]:0": "[::1]:0 [::1]:0"} {
 		c := DefaultConfig()
 		c.DataDir, c.Listen = "unused", listen
-		must(t, c.Validate())
-		equal(t, listen, c.Gossip+" "+c.HTTP, want)
+		expect.NoError(t, c.Validate())
+		expect.Equal(t, listen, c.Gossip+" "+c.HTTP, want)
 	}
 }

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"crypto/tls"
@@ -12,9 +12,12 @@ import (
 
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/peer/wire"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/ring"
@@ -22,15 +25,15 @@ import (
 
 // greetDirectly sends a hello of the member from on a direct connection to m, and reports whether m answers it. The
 // connection has TLS with the files of tlsDir, unless that is empty.
-func greetDirectly(t *testing.T, m *Member, from ring.MemberID, tlsDir string) bool {
+func greetDirectly(t *testing.T, m *membertest.Member, from ring.MemberID, tlsDir string) bool {
 	t.Helper()
 	conn, err := net.Dial("tcp", m.Endpoints().GRPC)
-	must(t, err)
+	expect.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	must(t, conn.SetDeadline(time.Now().Add(time.Minute)))
+	expect.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
 	if tlsDir != "" {
 		source, err := certs.Open(certs.Files{Dir: tlsDir}, nil)
-		must(t, err)
+		expect.NoError(t, err)
 		config := source.Current().ClientConfig("")
 		config.NextProtos = []string{peer.DirectProtocol}
 		conn = tls.Client(conn, config)
@@ -38,8 +41,8 @@ func greetDirectly(t *testing.T, m *Member, from ring.MemberID, tlsDir string) b
 	hello, err := proto.Marshal(&peerpb.Frame{Hello: &peerpb.Hello{
 		ClusterId: m.State().ClusterID, Member: from[:], StartCount: m.State().Members[from].Starts, WireMin: wire.VersionMin, WireMax: wire.VersionMax,
 	}})
-	must(t, err)
-	must(t, errOf(conn.Write(append(binary.BigEndian.AppendUint32([]byte{peer.DirectFirstByte}, uint32(len(hello))), hello...))))
+	expect.NoError(t, err)
+	expect.NoError(t, expect.ErrOf(conn.Write(append(binary.BigEndian.AppendUint32([]byte{peer.DirectFirstByte}, uint32(len(hello))), hello...))))
 	_, err = io.ReadFull(conn, make([]byte, 4))
 	return err == nil
 }
@@ -47,23 +50,23 @@ func greetDirectly(t *testing.T, m *Member, from ring.MemberID, tlsDir string) b
 // With TLS, a direct connection needs the certificate of the member that it speaks for.
 func TestDirectConnectionsWithTLS(t *testing.T) {
 	ca := proctest.NewCA(t)
-	secure := func(c *Config) { c.TLS.Dir = ca.MemberDir(c.Name) }
-	a := startMemberWith(t, "a", secure)
-	b := startMemberWith(t, "b", secure, a.Endpoints().GRPC)
+	secure := func(c *member.Config) { c.TLS.Dir = ca.MemberDir(c.Name) }
+	a := membertest.StartWith(t, "a", secure)
+	b := membertest.StartWith(t, "b", secure, a.Endpoints().GRPC)
 	wait.Until(t, "the members share a direct connection", func() bool {
-		return a.peers.Reachable(b.dir.ID()) && b.peers.Reachable(a.dir.ID()) && a.peers.Stats()[0].Shared && b.peers.Stats()[0].Shared
+		return a.Peers.Reachable(b.ID) && b.Peers.Reachable(a.ID) && a.Peers.Stats()[0].Shared && b.Peers.Stats()[0].Shared
 	})
 	for what, dir := range map[string]string{
 		"no TLS": "", "no certificate": ca.Trusted(t.TempDir()), "a user's certificate": ca.ClientDir("b"), "another member's certificate": ca.MemberDir("c"),
 	} {
-		equal(t, "answered with "+what, greetDirectly(t, a, b.dir.ID(), dir), false)
+		expect.Equal(t, "answered with "+what, greetDirectly(t, a, b.ID, dir), false)
 	}
-	equal(t, "answered with the member's certificate", greetDirectly(t, a, b.dir.ID(), ca.MemberDir("b")), true)
+	expect.Equal(t, "answered with the member's certificate", greetDirectly(t, a, b.ID, ca.MemberDir("b")), true)
 }
 
 // A direct connection without TLS is answered, and counts against the limit for connections of members.
 func TestDirectConnectionIsCounted(t *testing.T) {
-	m := startMemberWith(t, "a", func(*Config) {})
-	equal(t, "answered", greetDirectly(t, m, ring.MemberID{1}, ""), true)
-	equal(t, "connections of members", connections(m, "grpc", connlimit.Member).Open, 1)
+	m := membertest.StartWith(t, "a", func(*member.Config) {})
+	expect.Equal(t, "answered", greetDirectly(t, m, ring.MemberID{1}, ""), true)
+	expect.Equal(t, "connections of members", membertest.Connections(m, "grpc", connlimit.Member).Open, 1)
 }

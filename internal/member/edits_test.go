@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"context"
@@ -12,19 +12,21 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/replica"
 )
 
 // TestEditsOfBusyKeys uses the embedded client of each member, so that most writes of the strict key are forwarded.
 func TestEditsOfBusyKeys(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
-	c.create(t, replica.NewStrictBucketType("strict", 3))
+	c := membertest.StartCluster(t, 3)
+	c.Create(t, replica.NewStrictBucketType("strict", 3))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var clients []*client.Client
-	for _, m := range c.members {
-		local := got(client.DialLocal(ctx, m.servers.Local()))(t)
+	for _, m := range c.Members {
+		local := expect.Got(client.DialLocal(ctx, m.Servers.Local()))(t)
 		defer local.Close()
 		clients = append(clients, local)
 	}
@@ -50,7 +52,7 @@ func TestEditsOfBusyKeys(t *testing.T) {
 
 	t.Run("patches lose no field", func(t *testing.T) {
 		b := clients[0].BucketType("strict").Bucket("b")
-		must(t, errOf(b.Put(ctx, "patched", []byte("{}"))))
+		expect.NoError(t, expect.ErrOf(b.Put(ctx, "patched", []byte("{}"))))
 		var sent atomic.Int32
 		acknowledged := make([][]string, writers)
 		repeat(t, "strict", 3, func(b *client.Bucket, writer int) error {
@@ -62,19 +64,19 @@ func TestEditsOfBusyKeys(t *testing.T) {
 			return err
 		})
 		var fields map[string]int
-		must(t, json.Unmarshal(got(b.Get(ctx, "patched"))(t).Siblings[0].Value, &fields))
+		expect.NoError(t, json.Unmarshal(expect.Got(b.Get(ctx, "patched"))(t).Siblings[0].Value, &fields))
 		for _, field := range slices.Concat(acknowledged...) {
-			equal(t, "field "+field, fields[field], 1)
+			expect.Equal(t, "field "+field, fields[field], 1)
 		}
 		if len(fields) > int(sent.Load()) {
 			t.Errorf("the value has %d fields after %d patches", len(fields), sent.Load())
 		}
-		isError(t, errOf(b.Patch(ctx, "missing", []byte("{}"))), client.ErrNotFound)
+		expect.ErrorIs(t, expect.ErrOf(b.Patch(ctx, "missing", []byte("{}"))), client.ErrNotFound)
 	})
 
 	const increment = `[{"op":"default","path":"","value":0},{"op":"increment","path":"","value":1}]`
 	strict := clients[0].BucketType("strict").Bucket("b")
-	stored := func(t *testing.T, key string) client.Sibling { return got(strict.Get(ctx, key))(t).Siblings[0] }
+	stored := func(t *testing.T, key string) client.Sibling { return expect.Got(strict.Get(ctx, key))(t).Siblings[0] }
 
 	t.Run("each increment takes one request", func(t *testing.T) {
 		var drawn sync.Map
@@ -87,20 +89,20 @@ func TestEditsOfBusyKeys(t *testing.T) {
 			}
 			return err
 		})
-		equal(t, "the count", string(stored(t, "count").Value), "160")
+		expect.Equal(t, "the count", string(stored(t, "count").Value), "160")
 	})
 
 	t.Run("a retry returns no later value", func(t *testing.T) {
 		once := []client.PutOption{client.ReturnBody(), client.Deliver(client.ExactlyOnce), client.WithRequestID(client.NewRequestID())}
-		equal(t, "the result", string(got(strict.JSONPatch(ctx, "id", []byte(increment), once...))(t).Siblings[0].Value), "1")
-		must(t, errOf(strict.JSONPatch(ctx, "id", []byte(increment))))
-		equal(t, "the values of the retry", len(got(strict.JSONPatch(ctx, "id", []byte(increment), once...))(t).Siblings), 0)
-		equal(t, "the count", string(stored(t, "id").Value), "2")
+		expect.Equal(t, "the result", string(expect.Got(strict.JSONPatch(ctx, "id", []byte(increment), once...))(t).Siblings[0].Value), "1")
+		expect.NoError(t, expect.ErrOf(strict.JSONPatch(ctx, "id", []byte(increment))))
+		expect.Equal(t, "the values of the retry", len(expect.Got(strict.JSONPatch(ctx, "id", []byte(increment), once...))(t).Siblings), 0)
+		expect.Equal(t, "the count", string(stored(t, "id").Value), "2")
 	})
 
 	t.Run("transactions sell no more than the stock", func(t *testing.T) {
 		const take = `[{"op":"test-gt","path":"","value":0},{"op":"increment","path":"","value":-1}]`
-		must(t, errOf(strict.Put(ctx, "stock", []byte("5"))))
+		expect.NoError(t, expect.ErrOf(strict.Put(ctx, "stock", []byte("5"))))
 		var sold atomic.Int32
 		together("strict", 3, func(b *client.Bucket, writer int) {
 			sale := []client.Operation{b.JSONPatchOp("sold", []byte(increment)), b.JSONPatchOp("stock", []byte(take))}
@@ -111,19 +113,19 @@ func TestEditsOfBusyKeys(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		equal(t, "the sales", fmt.Sprintf("%d %s %s", sold.Load(), stored(t, "sold").Value, stored(t, "stock").Value), "5 5 0")
+		expect.Equal(t, "the sales", fmt.Sprintf("%d %s %s", sold.Load(), stored(t, "sold").Value, stored(t, "stock").Value), "5 5 0")
 	})
 
 	t.Run("puts keep the expiry", func(t *testing.T) {
-		must(t, errOf(strict.Put(ctx, "session", nil, client.KeepTTL(), client.WithTTL(time.Hour))))
+		expect.NoError(t, expect.ErrOf(strict.Put(ctx, "session", nil, client.KeepTTL(), client.WithTTL(time.Hour))))
 		expiry := stored(t, "session").Expiry
 		for _, r := range strict.BatchPut(ctx, []client.PutItem{{Key: "session"}, {Key: "other"}}, client.KeepTTL()) {
-			must(t, r.Err)
-			equal(t, "a put of the batch has a version", r.Written.Version != 0, true)
+			expect.NoError(t, r.Err)
+			expect.Equal(t, "a put of the batch has a version", r.Written.Version != 0, true)
 		}
-		must(t, clients[1].RunTransaction(ctx, func(tx *client.Tx) error {
+		expect.NoError(t, clients[1].RunTransaction(ctx, func(tx *client.Tx) error {
 			tx.Put(strict, "session", []byte("last"), client.KeepTTL())
-			return errOf(tx.Get(strict, "session"))
+			return expect.ErrOf(tx.Get(strict, "session"))
 		}))
 		if s := stored(t, "session"); string(s.Value) != "last" || expiry.IsZero() || !s.Expiry.Equal(expiry) {
 			t.Errorf("got %+v, want the expiry %v", s, expiry)
@@ -132,10 +134,10 @@ func TestEditsOfBusyKeys(t *testing.T) {
 
 	t.Run("a transaction keeps the expiry of its own writes", func(t *testing.T) {
 		expires := map[string]bool{"put": true, "deleted": false, "kept": true}
-		must(t, errOf(strict.Put(ctx, "put", nil)))
-		must(t, errOf(strict.Put(ctx, "deleted", nil, client.WithTTL(time.Hour))))
-		must(t, errOf(strict.Put(ctx, "kept", nil, client.WithTTL(time.Hour))))
-		must(t, clients[1].RunTransaction(ctx, func(tx *client.Tx) error {
+		expect.NoError(t, expect.ErrOf(strict.Put(ctx, "put", nil)))
+		expect.NoError(t, expect.ErrOf(strict.Put(ctx, "deleted", nil, client.WithTTL(time.Hour))))
+		expect.NoError(t, expect.ErrOf(strict.Put(ctx, "kept", nil, client.WithTTL(time.Hour))))
+		expect.NoError(t, clients[1].RunTransaction(ctx, func(tx *client.Tx) error {
 			tx.Put(strict, "put", nil, client.WithTTL(time.Hour))
 			tx.Delete(strict, "deleted")
 			tx.Put(strict, "kept", nil, client.KeepTTL())
@@ -145,14 +147,14 @@ func TestEditsOfBusyKeys(t *testing.T) {
 			return nil
 		}))
 		for key, want := range expires {
-			equal(t, key+" expires", !stored(t, key).Expiry.IsZero(), want)
+			expect.Equal(t, key+" expires", !stored(t, key).Expiry.IsZero(), want)
 		}
 	})
 
 	t.Run("if it exists", func(t *testing.T) {
-		must(t, errOf(strict.Put(ctx, "k", []byte("v"))))
+		expect.NoError(t, expect.ErrOf(strict.Put(ctx, "k", []byte("v"))))
 		repeat(t, "strict", 3, func(b *client.Bucket, _ int) error {
-			return errOf(b.Put(ctx, "k", []byte("v"), client.IfExists()))
+			return expect.ErrOf(b.Put(ctx, "k", []byte("v"), client.IfExists()))
 		})
 		var deleted atomic.Int32
 		b := together("strict", 3, func(b *client.Bucket, _ int) {
@@ -162,8 +164,8 @@ func TestEditsOfBusyKeys(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		equal(t, "the deletions that have found the value", deleted.Load(), 1)
-		isError(t, errOf(b.Put(ctx, "k", nil, client.IfExists())), client.ErrPrecondition)
-		isError(t, errOf(b.Put(ctx, "k", nil, client.IfExists(), client.Replaces(client.Context{}))), client.ErrInvalid)
+		expect.Equal(t, "the deletions that have found the value", deleted.Load(), 1)
+		expect.ErrorIs(t, expect.ErrOf(b.Put(ctx, "k", nil, client.IfExists())), client.ErrPrecondition)
+		expect.ErrorIs(t, expect.ErrOf(b.Put(ctx, "k", nil, client.IfExists(), client.Replaces(client.Context{}))), client.ErrInvalid)
 	})
 }

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"context"
@@ -12,6 +12,8 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -29,50 +31,50 @@ func sendHeaders(t *testing.T, conn *grpc.ClientConn, method string) grpc.Client
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true}, method)
-	must(t, err)
+	expect.NoError(t, err)
 	return stream
 }
 
 func (s securedMember) testStrangerIsNoClient(t *testing.T) {
-	before, stranger := connections(s.Member, "grpc", connlimit.Client).Open, s.as(t, "")
+	before, stranger := membertest.Connections(s.Member, "grpc", connlimit.Client).Open, s.As(t, "")
 	for method, want := range map[string]codes.Code{
 		ringdv1.KV_Get_FullMethodName:      codes.Unauthenticated,
 		ringdv1.KV_Pipeline_FullMethodName: codes.Unauthenticated,
 		"/no.Such/Method":                  codes.Unimplemented,
 	} {
-		equal(t, method, status.Code(sendHeaders(t, stranger, method).RecvMsg(new(ringdv1.GetResponse))), want)
+		expect.Equal(t, method, status.Code(sendHeaders(t, stranger, method).RecvMsg(new(ringdv1.GetResponse))), want)
 	}
-	equal(t, "clients after calls without a login", connections(s.Member, "grpc", connlimit.Client).Open, before)
+	expect.Equal(t, "clients after calls without a login", membertest.Connections(s.Member, "grpc", connlimit.Client).Open, before)
 
-	must(t, s.logIn(t, "admin", adminPassword))
-	keys, err := ringdv1.NewKVClient(s.as(t, "admin")).ListKeys(t.Context(), &ringdv1.ListKeysRequest{Bucket: []byte("b")})
-	must(t, err)
-	must(t, errOf(keys.Recv()))
-	equal(t, "clients after a call and a stream with logins", connections(s.Member, "grpc", connlimit.Client).Open, before+2)
+	expect.NoError(t, s.logIn(t, "admin", membertest.AdminPassword))
+	keys, err := ringdv1.NewKVClient(s.As(t, "admin")).ListKeys(t.Context(), &ringdv1.ListKeysRequest{Bucket: []byte("b")})
+	expect.NoError(t, err)
+	expect.NoError(t, expect.ErrOf(keys.Recv()))
+	expect.Equal(t, "clients after a call and a stream with logins", membertest.Connections(s.Member, "grpc", connlimit.Client).Open, before+2)
 }
 
 func (s securedMember) testStalledHealthCalls(t *testing.T) {
-	stranger := s.as(t, "")
+	stranger := s.As(t, "")
 	var stalled []grpc.ClientStream
-	for range healthAwaitedMax {
+	for range membertest.HealthAwaitedMax {
 		stalled = append(stalled, sendHeaders(t, stranger, healthpb.Health_Check_FullMethodName))
 	}
-	must(t, errOf(healthpb.NewHealthClient(stranger).Check(t.Context(), &healthpb.HealthCheckRequest{})))
-	equal(t, "the end of the oldest call", status.Code(stalled[0].RecvMsg(new(healthpb.HealthCheckResponse))), codes.Canceled)
+	expect.NoError(t, expect.ErrOf(healthpb.NewHealthClient(stranger).Check(t.Context(), &healthpb.HealthCheckRequest{})))
+	expect.Equal(t, "the end of the oldest call", status.Code(stalled[0].RecvMsg(new(healthpb.HealthCheckResponse))), codes.Canceled)
 }
 
 func (s securedMember) testHealthWatches(t *testing.T) {
-	stranger := healthpb.NewHealthClient(s.as(t, ""))
+	stranger := healthpb.NewHealthClient(s.As(t, ""))
 	watch := func(ctx context.Context) error {
 		stream, err := stranger.Watch(ctx, &healthpb.HealthCheckRequest{})
-		must(t, err)
-		return errOf(stream.Recv())
+		expect.NoError(t, err)
+		return expect.ErrOf(stream.Recv())
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	for range healthWatchesMax {
-		must(t, watch(ctx))
+	for range membertest.HealthWatchesMax {
+		expect.NoError(t, watch(ctx))
 	}
-	refusedWith(t, watch(ctx), codes.ResourceExhausted, "health watches")
+	expect.RefusedWith(t, watch(ctx), codes.ResourceExhausted, "health watches")
 	cancel()
 	wait.Until(t, "ended watches make room", func() bool { return watch(t.Context()) == nil })
 }
@@ -82,12 +84,12 @@ func (s securedMember) testManyActs(t *testing.T) {
 	isSlowed := func(c ringdv1.AccountsClient) bool {
 		for range 200 {
 			if _, err := c.SetPassword(t.Context(), &ringdv1.SetPasswordRequest{Name: "app"}); status.Code(err) != codes.InvalidArgument {
-				refusedWith(t, err, codes.ResourceExhausted, "too many administrative changes")
+				expect.RefusedWith(t, err, codes.ResourceExhausted, "too many administrative changes")
 				return true
 			}
 		}
 		return false
 	}
-	equal(t, "a user is slowed", isSlowed(ringdv1.NewAccountsClient(s.newUser(t, "app", nil))), true)
-	equal(t, "an administrator is slowed", isSlowed(s.accounts), false)
+	expect.Equal(t, "a user is slowed", isSlowed(ringdv1.NewAccountsClient(s.NewUser(t, "app", nil))), true)
+	expect.Equal(t, "an administrator is slowed", isSlowed(s.Accounts), false)
 }

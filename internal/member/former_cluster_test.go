@@ -1,24 +1,26 @@
-package member
+package member_test
 
 import (
 	"testing"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestFirstMemberWithAnEmptyDirectoryCreatesNoSecondCluster(t *testing.T) {
 	t.Parallel()
-	first := startMemberWith(t, "a", func(c *Config) { c.formerClusterWait = time.Millisecond })
-	second := startMember(t, "b", first.Endpoints().GRPC)
-	connect(t, first, second)
-	stop(t, first)
+	first := membertest.StartWith(t, "a", func(c *member.Config) { c.SetFormerClusterWait(time.Millisecond) })
+	second := membertest.Start(t, "b", first.Endpoints().GRPC)
+	membertest.Connect(t, first, second)
+	membertest.Stop(t, first)
 
-	config := configOf(t, "a")
+	config := membertest.ConfigOf(t, "a")
 	config.Listen = first.Endpoints().GRPC
-	config.formerClusterWait = wait.Within
-	m, err := Start(t.Context(), config)
+	config.SetFormerClusterWait(wait.Within)
+	m, err := member.Start(t.Context(), config)
 	if err == nil {
 		t.Fatalf("the member has created a cluster; closing it: %v", m.Close())
 	}

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"fmt"
@@ -7,16 +7,17 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
 // goBack makes all members follow a recovery that restores the owners of an earlier state.
-func goBack(t *testing.T, before *state.State, members ...*Member) {
+func goBack(t *testing.T, before *state.State, members ...*membertest.Member) {
 	t.Helper()
 	next := *members[0].State()
-	by := members[0].dir.ID()
+	by := members[0].ID
 	var err error
 	if next.Ring, err = before.Ring.WithEpoch(next.Ring.Epoch().NextGeneration(by)); err != nil {
 		t.Fatal(err)
@@ -29,7 +30,7 @@ func goBack(t *testing.T, before *state.State, members ...*Member) {
 		t.Fatal(err)
 	}
 	for _, m := range members {
-		if err := m.node.Adopt(encoded); err != nil {
+		if err := m.Node.Adopt(encoded); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -39,27 +40,27 @@ func goBack(t *testing.T, before *state.State, members ...*Member) {
 // slots through that first gives the owners what only it has, and then drops it.
 func TestLostSlotsAreGivenBack(t *testing.T) {
 	t.Parallel()
-	members := []*Member{startMember(t, "a")}
+	members := []*membertest.Member{membertest.Start(t, "a")}
 	for _, name := range []string{"b", "c"} {
-		members = append(members, startMember(t, name, members[0].Endpoints().GRPC))
+		members = append(members, membertest.Start(t, name, members[0].Endpoints().GRPC))
 	}
 	a := members[0]
 	wait.Until(t, "three members are known", func() bool { return len(a.State().Members) == 3 })
-	commitAll(t, a, nil)
+	membertest.CommitAll(t, a, nil)
 	lone := replica.NewBucketType("lone", 1)
-	agree(t, func() error { return a.Apply(t.Context(), state.Command{CreateBucketType: &lone}) })
+	membertest.Agree(t, func() error { return a.Apply(t.Context(), state.Command{CreateBucketType: &lone}) })
 	before := a.State()
-	d := startMember(t, "d", a.Endpoints().GRPC)
+	d := membertest.Start(t, "d", a.Endpoints().GRPC)
 	members = append(members, d)
 	wait.Until(t, "a fourth member is known", func() bool { return len(a.State().Members) == 4 })
-	commitAll(t, a, map[ring.MemberID]state.Change{d.dir.ID(): {Join: true}})
+	membertest.CommitAll(t, a, map[ring.MemberID]state.Change{d.ID: {Join: true}})
 	wait.Until(t, "all slots have moved", func() bool { return len(d.State().Moves) == 0 && d.State().Version == a.State().Version })
 
 	var keys []replica.Key
 	for i := range 300 {
 		k := replica.Key{Type: "lone", Bucket: "b", Key: fmt.Sprint(i)}
 		r := d.State().Ring
-		if r.Owners(r.Partition(k.Type, k.Bucket, k.Key))[0] != d.dir.ID() {
+		if r.Owners(r.Partition(k.Type, k.Bucket, k.Key))[0] != d.ID {
 			continue
 		}
 		keys = append(keys, k)
@@ -72,7 +73,7 @@ func TestLostSlotsAreGivenBack(t *testing.T) {
 	}
 	// Objects of a bucket type that a recovery lost can't be given to anybody, so that they have to stay.
 	p := d.State().Ring.Partition("lone", "b", keys[0].Key)
-	if err := carryOut(t.Context(), t, d.maintenance, upkeep.GiveBack{Partition: p, Owner: a.dir.ID()}).Err; err == nil {
+	if err := membertest.CarryOut(t.Context(), t, d.Maintenance, upkeep.GiveBack{Partition: p, Owner: a.ID}).Err; err == nil {
 		t.Error("objects of a bucket type that is gone count as given back")
 	}
 	goBack(t, before, members...)
@@ -85,7 +86,7 @@ func TestLostSlotsAreGivenBack(t *testing.T) {
 	}
 	for p := range d.State().Ring.Partitions() {
 		wait.Until(t, fmt.Sprintf("what is left of partition %d is dropped", p), func() bool {
-			left, ok := ask(t, d, d, ring.PartitionID(p), replica.Leftovers{}).(replica.LeftoversAnswer)
+			left, ok := membertest.Ask(t, d, d, ring.PartitionID(p), replica.Leftovers{}).(replica.LeftoversAnswer)
 			return ok && !left.Any
 		})
 	}

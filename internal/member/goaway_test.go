@@ -1,14 +1,14 @@
-package member
+package member_test
 
 import (
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
@@ -16,20 +16,22 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
-	"github.com/ringd/ringd/replica"
 )
 
 // writesAcross calls act while a gRPC client without retries writes through the first of the members that accepts its
 // connection. It returns the first error of a write.
-func writesAcross(t *testing.T, act func(), members ...*Member) error {
+func writesAcross(t *testing.T, act func(), members ...*membertest.Member) error {
 	names, addresses := manual.NewBuilderWithScheme("members"), resolver.State{}
 	for _, m := range members {
 		addresses.Addresses = append(addresses.Addresses, resolver.Address{Addr: m.Endpoints().GRPC})
 	}
 	names.InitialState(addresses)
 	conn, err := grpc.NewClient("members:///", grpc.WithResolvers(names), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	must(t, err)
+	expect.NoError(t, err)
 	defer conn.Close()
 	var (
 		writes  atomic.Int64
@@ -41,7 +43,7 @@ func writesAcross(t *testing.T, act func(), members ...*Member) error {
 		writers.Go(func() {
 			for !ended.Load() {
 				k := &ringdv1.Key{Bucket: []byte("b"), Key: fmt.Append(nil, writes.Add(1))}
-				if _, err := ringdv1.NewKVClient(conn).Put(t.Context(), &ringdv1.PutRequest{Key: k, Options: &ringdv1.WriteOptions{Timeout: patient}}); err != nil {
+				if _, err := ringdv1.NewKVClient(conn).Put(t.Context(), &ringdv1.PutRequest{Key: k, Options: &ringdv1.WriteOptions{Timeout: membertest.Patient}}); err != nil {
 					failure.CompareAndSwap(nil, &err)
 				}
 			}
@@ -64,13 +66,13 @@ func writesAcross(t *testing.T, act func(), members ...*Member) error {
 
 func TestStockClientSeesNoErrorAtAStop(t *testing.T) {
 	t.Parallel()
-	a := startCluster(t, 1).members[0]
+	a := membertest.StartCluster(t, 1).Members[0]
 	started := 0
-	startGateway := func() *Member {
+	startGateway := func() *membertest.Member {
 		started++
-		g := startMemberWith(t, fmt.Sprint("front", started), func(c *Config) {
+		g := membertest.StartWith(t, fmt.Sprint("front", started), func(c *member.Config) {
 			c.Role = state.RoleGateway
-			c.goAwayWithin = wait.Within
+			c.SetGoAwayWithin(wait.Within)
 		}, a.Endpoints().GRPC)
 		awaitReadiness(t, "the gateway is ready", g, true)
 		return g
@@ -78,39 +80,36 @@ func TestStockClientSeesNoErrorAtAStop(t *testing.T) {
 	t.Run("with a connection that stays silent", func(t *testing.T) {
 		g := startGateway()
 		silent, err := net.Dial("tcp", g.Endpoints().GRPC)
-		must(t, err)
+		expect.NoError(t, err)
 		defer silent.Close()
-		must(t, writesAcross(t, func() { stop(t, g) }, g, a))
+		expect.NoError(t, writesAcross(t, func() { membertest.Stop(t, g) }, g, a))
 	})
 	t.Run("of a gateway that takes itself out", func(t *testing.T) {
 		g := startGateway()
-		must(t, writesAcross(t, func() { must(t, g.Drain(t.Context())) }, g, a))
-		equal(t, "the gateway's end", receive(t, "Failed", g.Failed()), cluster.ErrLeft)
+		expect.NoError(t, writesAcross(t, func() { expect.NoError(t, g.Drain(t.Context())) }, g, a))
+		expect.Equal(t, "the gateway's end", wait.Receive(t, "Failed", g.Failed()), cluster.ErrLeft)
 		_, listed := a.State().MemberNamed(g.Name())
-		equal(t, "the gateway is still listed", listed, false)
-		stop(t, g)
+		expect.Equal(t, "the gateway is still listed", listed, false)
+		membertest.Stop(t, g)
 		again := restart(t, g, a.Endpoints().GRPC)
 		awaitReadiness(t, "it serves again with its directory and name", again, true)
-		equal(t, "name", a.State().NameOf(again.dir.ID()), g.Name())
+		expect.Equal(t, "name", a.State().NameOf(again.ID), g.Name())
 	})
 }
 
-// After UNAVAILABLE, which a closed connection means too, a stock client would send the write again.
-func TestAStopTellsAStockClientThatItsWriteMayBeApplied(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, 2)
-	a, b := c.owner(3, 0), c.owner(3, 1)
-	conn, err := grpc.NewClient(a.Endpoints().GRPC, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	must(t, err)
-	defer conn.Close()
-	held := hold[replica.Store](t, c.filters[b])
-	k := keyIn(a, "default", 3)
-	result := async(func() error {
-		return errOf(ringdv1.NewKVClient(conn).Put(t.Context(), &ringdv1.PutRequest{
-			Key: &ringdv1.Key{Bucket: []byte(k.Bucket), Key: []byte(k.Key)}, Options: &ringdv1.WriteOptions{Timeout: patient},
-		}))
+func TestAStoppingMemberEndsHTTPRequestsAndRefusesNewOnes(t *testing.T) {
+	m := membertest.StartAlone(t, func(c *member.Config) { c.SetGoAwayWithin(wait.Within) })
+	writing, idle := membertest.DialHTTP(t, m), membertest.DialHTTP(t, m)
+	membertest.HTTPAnswers(t, idle.Get(membertest.HTTPKey), 200, "")
+	membertest.HTTPAnswers(t, writing.Exchange("PUT "+membertest.HTTPKey+" HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n"), 100, "")
+	stopped := wait.Async(m.Close)
+	var refusal string
+	wait.Until(t, "new requests are refused", func() bool {
+		refusal = idle.Get(membertest.HTTPKey)
+		return !strings.HasPrefix(refusal, "200")
 	})
-	receive(t, "the write at the other owner", held)
-	stop(t, a)
-	refusedWith(t, receive(t, "the answer", result), codes.DeadlineExceeded, "")
+	written := writing.Exchange("v")
+	expect.NoError(t, wait.Receive(t, "the stop", stopped))
+	membertest.HTTPAnswers(t, refusal, 503, `stopping: use another one","maybe_applied":false`)
+	membertest.HTTPAnswers(t, written, 204, "")
 }

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"context"
@@ -8,7 +8,10 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -29,7 +32,7 @@ func (c *grpcOnlyConn) Write(b []byte) (int, error) {
 func TestStatusTellsTheWays(t *testing.T) {
 	t.Parallel()
 	var hasProxy atomic.Bool
-	m := startMemberWith(t, "a", func(c *Config) {
+	m := membertest.StartWith(t, "a", func(c *member.Config) {
 		c.BlockingSyncs = true
 		c.DialMember = func(ctx context.Context, addr string) (net.Conn, error) {
 			conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
@@ -39,8 +42,8 @@ func TestStatusTellsTheWays(t *testing.T) {
 			return &grpcOnlyConn{Conn: conn}, nil
 		}
 	})
-	equal(t, "syncs", m.Self().IO.Syncs, admin.Way{Name: "blocking", Reason: "the configuration asks for it"})
-	equal(t, "transport without other members", m.Self().IO.Transport, admin.Way{})
+	expect.Equal(t, "syncs", m.Self().IO.Syncs, admin.Way{Name: "blocking", Reason: "the configuration asks for it"})
+	expect.Equal(t, "transport without other members", m.Self().IO.Transport, admin.Way{})
 	for _, c := range []struct {
 		name     string
 		hasProxy bool
@@ -50,7 +53,7 @@ func TestStatusTellsTheWays(t *testing.T) {
 		{"c", true, admin.Way{Name: "grpc", Reason: "no direct connection to c"}},
 	} {
 		hasProxy.Store(c.hasProxy)
-		startMemberWith(t, c.name, func(*Config) {}, m.Endpoints().GRPC)
+		membertest.StartWith(t, c.name, func(*member.Config) {}, m.Endpoints().GRPC)
 		wait.Until(t, "the transport is "+c.want.Name, func() bool { return m.Self().IO.Transport == c.want })
 	}
 }

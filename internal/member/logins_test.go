@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"net/http"
@@ -15,6 +15,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/audit"
 	"github.com/ringd/ringd/internal/access/certs"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 )
 
 func TestLogins(t *testing.T) {
@@ -25,42 +27,41 @@ func TestLogins(t *testing.T) {
 	t.Run("a user replaces its password", s.testOwnPassword)
 	t.Run("export and import", s.testExport)
 	t.Run("a member's certificate gets back in", s.testLostPassword)
-	t.Run("a member without state", s.testWithoutState)
-	for _, secret := range []string{adminPassword, "secret", "argon2"} {
-		equal(t, "the audit log has "+secret, strings.Contains(s.auditText(t), secret), false)
+	for _, secret := range []string{membertest.AdminPassword, "secret", "argon2"} {
+		expect.Equal(t, "the audit log has "+secret, strings.Contains(s.AuditText(t), secret), false)
 	}
 }
 
 // logIn logs in with a password on a new connection.
 func (s securedMember) logIn(t *testing.T, user, password string) error {
-	return errOf(ringdv1.NewAccountsClient(s.as(t, "")).WhoAmI(withPassword(t, user, password), &ringdv1.WhoAmIRequest{}))
+	return expect.ErrOf(ringdv1.NewAccountsClient(s.As(t, "")).WhoAmI(membertest.WithPassword(t, user, password), &ringdv1.WhoAmIRequest{}))
 }
 
 func (s securedMember) testFailedLogins(t *testing.T) {
-	must(t, s.logIn(t, "admin", adminPassword))
+	expect.NoError(t, s.logIn(t, "admin", membertest.AdminPassword))
 	for user, reason := range map[string]string{"admin": "the password is wrong", "no\nbody": "there is no such user"} {
-		refusedWith(t, s.logIn(t, user, "wrong secret"), codes.Unauthenticated, "the user name or the password is wrong")
-		equal(t, "the audited reason", s.audited(t, user, "Accounts.WhoAmI", audit.Unauthenticated).Reason, reason)
+		expect.RefusedWith(t, s.logIn(t, user, "wrong secret"), codes.Unauthenticated, "the user name or the password is wrong")
+		expect.Equal(t, "the audited reason", s.Audited(t, user, "Accounts.WhoAmI", audit.Unauthenticated).Reason, reason)
 	}
 	bearer := metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer secret")
-	refusedWith(t, errOf(s.accounts.WhoAmI(bearer, &ringdv1.WhoAmIRequest{})), codes.Unauthenticated, "malformed")
+	expect.RefusedWith(t, expect.ErrOf(s.Accounts.WhoAmI(bearer, &ringdv1.WhoAmIRequest{})), codes.Unauthenticated, "malformed")
 
 	// The member would fail to decode this request, if it read the request before the login.
-	malformed, stranger := new(emptypb.Empty), s.as(t, "")
+	malformed, stranger := new(emptypb.Empty), s.As(t, "")
 	malformed.ProtoReflect().SetUnknown([]byte{0xff})
-	for _, method := range s.servedMethods(t) {
+	for _, method := range membertest.ServedMethods(t, s.Admin) {
 		if method.ParentFile().Package() == "ringd.v1" {
-			equal(t, string(method.FullName())+" without a login", status.Code(errOf(firstResponse(t, stranger, method, malformed))), codes.Unauthenticated)
+			expect.Equal(t, string(method.FullName())+" without a login", status.Code(expect.ErrOf(membertest.FirstResponse(t, stranger, method, malformed))), codes.Unauthenticated)
 		}
 	}
 
-	plain := ringdv1.NewAccountsClient(connectWith(t, s.Member, ""))
-	refusedWith(t, errOf(plain.WhoAmI(withPassword(t, "admin", adminPassword), &ringdv1.WhoAmIRequest{})), codes.Unauthenticated, "TLS")
-	s.audited(t, "", "connect", audit.Rejected)
+	plain := ringdv1.NewAccountsClient(membertest.Dial(t, s.Member, ""))
+	expect.RefusedWith(t, expect.ErrOf(plain.WhoAmI(membertest.WithPassword(t, "admin", membertest.AdminPassword), &ringdv1.WhoAmIRequest{})), codes.Unauthenticated, "TLS")
+	s.Audited(t, "", "connect", audit.Rejected)
 }
 
 func (s securedMember) testHTTP(t *testing.T) {
-	s.newUser(t, "monitor", nil)
+	s.NewUser(t, "monitor", nil)
 	for _, c := range []struct {
 		certificate, password string
 		metrics, profiles     int
@@ -68,71 +69,63 @@ func (s securedMember) testHTTP(t *testing.T) {
 		{"", "", 401, 401},
 		{"", "wrong secret", 401, 401},
 		{"monitor", "", 200, 403},
-		{"", adminPassword, 200, 200},
+		{"", membertest.AdminPassword, 200, 200},
 	} {
-		source, err := certs.Open(certs.Files{Dir: s.dirOf(t, c.certificate)}, nil)
-		must(t, err)
+		source, err := certs.Open(certs.Files{Dir: s.DirOf(t, c.certificate)}, nil)
+		expect.NoError(t, err)
 		transport := &http.Transport{TLSClientConfig: source.Current().ClientConfig(""), DisableKeepAlives: true}
 		for path, want := range map[string]int{"/healthz": 200, "/readyz": 200, "/metrics": c.metrics, "/debug/pprof/cmdline": c.profiles} {
 			request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://"+s.Endpoints().HTTP+path, nil)
-			must(t, err)
+			expect.NoError(t, err)
 			if c.password != "" {
 				request.SetBasicAuth("admin", c.password)
 			}
 			response, err := transport.RoundTrip(request)
-			must(t, err)
-			must(t, response.Body.Close())
-			equal(t, path+" with "+c.certificate+c.password, response.StatusCode, want)
+			expect.NoError(t, err)
+			expect.NoError(t, response.Body.Close())
+			expect.Equal(t, path+" with "+c.certificate+c.password, response.StatusCode, want)
 		}
 	}
 }
 
 func (s securedMember) testOwnPassword(t *testing.T) {
-	own := ringdv1.NewAccountsClient(s.newUser(t, "app", nil))
+	own := ringdv1.NewAccountsClient(s.NewUser(t, "app", nil))
 	set := func(user, password string, keepOld time.Duration) error {
-		return errOf(own.SetPassword(t.Context(), &ringdv1.SetPasswordRequest{Name: user, Password: password, KeepOld: durationpb.New(keepOld)}))
+		return expect.ErrOf(own.SetPassword(t.Context(), &ringdv1.SetPasswordRequest{Name: user, Password: password, KeepOld: durationpb.New(keepOld)}))
 	}
-	refusedWith(t, set("admin", "first secret", 0), codes.PermissionDenied, "administer everything")
-	refusedWith(t, set("app", "short", 0), codes.InvalidArgument, "8 to 1024 bytes")
-	refusedWith(t, set("app", "", 0), codes.InvalidArgument, "no_password")
-	refusedWith(t, set("app", "first secret", -time.Hour), codes.InvalidArgument, "keep_old")
-	s.audited(t, "app", "Accounts.SetPassword", audit.Failed)
-	must(t, set("app", "first secret", 0))
+	expect.RefusedWith(t, set("admin", "first secret", 0), codes.PermissionDenied, "administer everything")
+	expect.RefusedWith(t, set("app", "short", 0), codes.InvalidArgument, "8 to 1024 bytes")
+	expect.RefusedWith(t, set("app", "", 0), codes.InvalidArgument, "no_password")
+	expect.RefusedWith(t, set("app", "first secret", -time.Hour), codes.InvalidArgument, "keep_old")
+	s.Audited(t, "app", "Accounts.SetPassword", audit.Failed)
+	expect.NoError(t, set("app", "first secret", 0))
 	for range 2 { // A client repeats a call whose outcome it does not know.
-		must(t, set("app", "second secret", time.Hour))
-		must(t, s.logIn(t, "app", "first secret"))
+		expect.NoError(t, set("app", "second secret", time.Hour))
+		expect.NoError(t, s.logIn(t, "app", "first secret"))
 	}
-	must(t, set("app", "second secret", time.Nanosecond))
-	refusedWith(t, s.logIn(t, "app", "first secret"), codes.Unauthenticated, "wrong")
-	must(t, s.logIn(t, "app", "second secret"))
+	expect.NoError(t, set("app", "second secret", time.Nanosecond))
+	expect.RefusedWith(t, s.logIn(t, "app", "first secret"), codes.Unauthenticated, "wrong")
+	expect.NoError(t, s.logIn(t, "app", "second secret"))
 }
 
 func (s securedMember) testExport(t *testing.T) {
 	ctx := t.Context()
-	must(t, errOf(s.accounts.CreateUser(ctx, &ringdv1.CreateUserRequest{Name: "saved", Password: "saved secret"})))
-	export, err := s.accounts.ExportAccounts(ctx, &ringdv1.ExportAccountsRequest{})
-	must(t, err)
-	must(t, errOf(s.accounts.RemoveUser(ctx, &ringdv1.RemoveUserRequest{Name: "saved"})))
-	imported, err := s.accounts.ImportAccounts(ctx, &ringdv1.ImportAccountsRequest{Accounts: export.Accounts})
-	must(t, err)
-	equal(t, "users added and kept", []int{int(imported.Users), len(imported.UsersKept)}, []int{1, int(export.Users) - 1})
-	must(t, s.logIn(t, "saved", "saved secret"))
+	expect.NoError(t, expect.ErrOf(s.Accounts.CreateUser(ctx, &ringdv1.CreateUserRequest{Name: "saved", Password: "saved secret"})))
+	export, err := s.Accounts.ExportAccounts(ctx, &ringdv1.ExportAccountsRequest{})
+	expect.NoError(t, err)
+	expect.NoError(t, expect.ErrOf(s.Accounts.RemoveUser(ctx, &ringdv1.RemoveUserRequest{Name: "saved"})))
+	imported, err := s.Accounts.ImportAccounts(ctx, &ringdv1.ImportAccountsRequest{Accounts: export.Accounts})
+	expect.NoError(t, err)
+	expect.Equal(t, "users added and kept", []int{int(imported.Users), len(imported.UsersKept)}, []int{1, int(export.Users) - 1})
+	expect.NoError(t, s.logIn(t, "saved", "saved secret"))
 }
 
 func (s securedMember) testLostPassword(t *testing.T) {
-	root := ringdv1.NewAccountsClient(connectWith(t, s.Member, s.config.TLS.Dir))
-	must(t, errOf(root.SetPassword(t.Context(), &ringdv1.SetPasswordRequest{Name: "admin", Password: "new secret"})))
-	must(t, s.logIn(t, "admin", "new secret"))
-	s.audited(t, "member:a", "Accounts.SetPassword", audit.Allowed)
-	equal(t, "the audited object", s.audited(t, "member:a", "Accounts.SetPassword", audit.OK).Object, `name="admin" password=(hidden)`)
-	posing := ringdv1.NewAccountsClient(s.as(t, "member:a"))
-	refusedWith(t, errOf(posing.WhoAmI(t.Context(), &ringdv1.WhoAmIRequest{})), codes.Unauthenticated, "no such user")
-}
-
-func (s securedMember) testWithoutState(t *testing.T) {
-	s.cancel() // ends the background work, which relies on the state
-	s.dirChecked.Store(false)
-	defer s.dirChecked.Store(true)
-	refusedWith(t, errOf(s.accounts.WhoAmI(t.Context(), &ringdv1.WhoAmIRequest{})), codes.Unavailable, "can't check logins")
-	equal(t, "/metrics", httpStatus(s.servers, "/metrics", "127.0.0.1:1"), 503)
+	root := ringdv1.NewAccountsClient(membertest.Dial(t, s.Member, s.Config.TLS.Dir))
+	expect.NoError(t, expect.ErrOf(root.SetPassword(t.Context(), &ringdv1.SetPasswordRequest{Name: "admin", Password: "new secret"})))
+	expect.NoError(t, s.logIn(t, "admin", "new secret"))
+	s.Audited(t, "member:a", "Accounts.SetPassword", audit.Allowed)
+	expect.Equal(t, "the audited object", s.Audited(t, "member:a", "Accounts.SetPassword", audit.OK).Object, `name="admin" password=(hidden)`)
+	posing := ringdv1.NewAccountsClient(s.As(t, "member:a"))
+	expect.RefusedWith(t, expect.ErrOf(posing.WhoAmI(t.Context(), &ringdv1.WhoAmIRequest{})), codes.Unauthenticated, "no such user")
 }

@@ -2,10 +2,14 @@ package member
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"testing"
 
 	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/wait"
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/vnode"
 )
 
@@ -22,14 +26,16 @@ func TestNotices(t *testing.T) {
 			vnode.NoticeReadFailed: &s.ReadFailures, vnode.NoticeDamaged: &s.ReadFailures,
 			vnode.NoticeRepeated: &s.OnceRepeated, vnode.NoticeTwin: &s.OnceMerged,
 		}
-		m := &Member{sharedState: sharedState{config: Config{Logger: discard}, metrics: s, failed: make(chan error, 1)}}
+		m := &Member{sharedState: sharedState{config: Config{Logger: slog.New(slog.DiscardHandler)}, metrics: s, failed: make(chan error, 1)}}
 		for range 2 {
-			isForMaintenance := receive(t, "a notice", async(func() bool { return m.recordNotice(vnode.Notice{Kind: kind, Partition: 3, Key: key("k")}) }))
-			equal(t, fmt.Sprint("the keeper gets notice ", kind), isForMaintenance, slices.Contains(forKeeper, kind))
+			isForMaintenance := wait.Receive(t, "a notice", wait.Async(func() bool {
+				return m.recordNotice(vnode.Notice{Kind: kind, Partition: 3, Key: replica.Key{Type: replica.DefaultBucketType, Bucket: "b", Key: "k"}})
+			}))
+			expect.Equal(t, fmt.Sprint("the keeper gets notice ", kind), isForMaintenance, slices.Contains(forKeeper, kind))
 		}
 		if c, ok := counters[kind]; ok {
-			equal(t, fmt.Sprint("count of notice ", kind), c.Load(), 2)
+			expect.Equal(t, fmt.Sprint("count of notice ", kind), c.Load(), 2)
 		}
-		equal(t, fmt.Sprint("the member ends after notice ", kind), len(m.Failed()) == 1, kind == vnode.NoticeCommitFailed)
+		expect.Equal(t, fmt.Sprint("the member ends after notice ", kind), len(m.Failed()) == 1, kind == vnode.NoticeCommitFailed)
 	}
 }

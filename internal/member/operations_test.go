@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"crypto/rand"
@@ -14,12 +14,14 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
 // protocol is a program in another language: it has only the generated code.
 type protocol struct {
-	securedMember
+	membertest.Secured
 	kv       ringdv1.KVClient
 	values   ringdv1.ValuesClient
 	counters ringdv1.CountersClient
@@ -32,7 +34,7 @@ var plainTypes = []string{"default", "newest", "strict"}
 // TestOperationsThatReadAndWrite tests the services Values, Counters and Locks. Package coord tests locks on three members.
 func TestOperationsThatReadAndWrite(t *testing.T) {
 	t.Parallel()
-	s := startSecured(t)
+	s := membertest.StartSecured(t)
 	for _, bucketType := range []*ringdv1.BucketType{
 		{Name: "newest", LastWriteWins: new(true)},
 		{Name: "strict", Strict: true},
@@ -40,9 +42,9 @@ func TestOperationsThatReadAndWrite(t *testing.T) {
 		{Name: "counters", Data: ringdv1.DataKind_DATA_KIND_COUNTER},
 		{Name: "maps", Data: ringdv1.DataKind_DATA_KIND_MAP},
 	} {
-		must(t, errOf(ringdv1.NewAdminClient(s.admin).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: bucketType})))
+		expect.NoError(t, expect.ErrOf(ringdv1.NewAdminClient(s.Admin).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: bucketType})))
 	}
-	p := protocol{s, ringdv1.NewKVClient(s.admin), ringdv1.NewValuesClient(s.admin), ringdv1.NewCountersClient(s.admin), ringdv1.NewLocksClient(s.admin)}
+	p := protocol{s, ringdv1.NewKVClient(s.Admin), ringdv1.NewValuesClient(s.Admin), ringdv1.NewCountersClient(s.Admin), ringdv1.NewLocksClient(s.Admin)}
 	t.Run("overwrite replaces all values", p.testOverwrite)
 	t.Run("a repeated overwrite keeps a later value", p.testRepeatedOverwrite)
 	t.Run("overwrite reveals nothing without a grant to read", p.testOverwriteGrants)
@@ -61,23 +63,15 @@ func newKey(bucketType string) *ringdv1.Key {
 	return &ringdv1.Key{BucketType: bucketType, Bucket: []byte("b"), Key: []byte(rand.Text())}
 }
 
-func got[A any](answer A, err error) func(*testing.T) A {
-	return func(t *testing.T) A {
-		t.Helper()
-		must(t, err)
-		return answer
-	}
-}
-
 func (p protocol) put(t *testing.T, k *ringdv1.Key, value string) *ringdv1.PutResponse {
 	t.Helper()
-	return got(p.kv.Put(t.Context(), &ringdv1.PutRequest{Key: k, Value: []byte(value)}))(t)
+	return expect.Got(p.kv.Put(t.Context(), &ringdv1.PutRequest{Key: k, Value: []byte(value)}))(t)
 }
 
 // has checks the values of a key, which are sorted, and returns its siblings.
 func (p protocol) has(t *testing.T, k *ringdv1.Key, want ...string) []*ringdv1.Sibling {
 	t.Helper()
-	siblings := got(p.kv.Get(t.Context(), &ringdv1.GetRequest{Key: k}))(t).Siblings
+	siblings := expect.Got(p.kv.Get(t.Context(), &ringdv1.GetRequest{Key: k}))(t).Siblings
 	var values []string
 	for _, s := range siblings {
 		values = append(values, string(s.Value))
@@ -99,13 +93,13 @@ func (p protocol) testOverwrite(t *testing.T) {
 		k, at := newKey(bucketType), time.Now().Add(time.Hour).UnixMilli()
 		p.put(t, k, "a")
 		p.put(t, k, "b")
-		written := got(p.values.Overwrite(t.Context(), &ringdv1.OverwriteRequest{
+		written := expect.Got(p.values.Overwrite(t.Context(), &ringdv1.OverwriteRequest{
 			Key: k, Value: []byte("c"), ContentType: "text/plain", Metadata: map[string]string{"by": "alice"}, ExpiryUnixMs: &at,
 		}))(t)
 		s := p.has(t, k, "c")[0]
-		equal(t, "what is stored with the value", fmt.Sprint(s.ContentType, s.Metadata, s.ExpiryUnixMs), fmt.Sprint("text/plain", map[string]string{"by": "alice"}, at))
-		equal(t, "the count of siblings", written.SiblingCount, 1)
-		must(t, errOf(p.kv.Delete(t.Context(), &ringdv1.DeleteRequest{Key: k, Context: written.Context})))
+		expect.Equal(t, "what is stored with the value", fmt.Sprint(s.ContentType, s.Metadata, s.ExpiryUnixMs), fmt.Sprint("text/plain", map[string]string{"by": "alice"}, at))
+		expect.Equal(t, "the count of siblings", written.SiblingCount, 1)
+		expect.NoError(t, expect.ErrOf(p.kv.Delete(t.Context(), &ringdv1.DeleteRequest{Key: k, Context: written.Context})))
 		p.has(t, k)
 	}
 }
@@ -115,23 +109,23 @@ func (p protocol) testRepeatedOverwrite(t *testing.T) {
 		first := &ringdv1.OverwriteRequest{Key: newKey(bucketType), Value: []byte("first")}
 		first.Options, first.RequestId = exactlyOnce()
 		p.put(t, first.Key, "before")
-		must(t, errOf(p.values.Overwrite(t.Context(), first)))
-		must(t, errOf(p.values.Overwrite(t.Context(), first)))
+		expect.NoError(t, expect.ErrOf(p.values.Overwrite(t.Context(), first)))
+		expect.NoError(t, expect.ErrOf(p.values.Overwrite(t.Context(), first)))
 		p.has(t, first.Key, "first")
-		must(t, errOf(p.values.Overwrite(t.Context(), &ringdv1.OverwriteRequest{Key: first.Key, Value: []byte("later")})))
-		must(t, errOf(p.values.Overwrite(t.Context(), first)))
+		expect.NoError(t, expect.ErrOf(p.values.Overwrite(t.Context(), &ringdv1.OverwriteRequest{Key: first.Key, Value: []byte("later")})))
+		expect.NoError(t, expect.ErrOf(p.values.Overwrite(t.Context(), first)))
 		p.has(t, first.Key, "later")
 	}
 }
 
 func (p protocol) testOverwriteGrants(t *testing.T) {
-	writer := ringdv1.NewValuesClient(p.newUser(t, "writer", oneBucket("b"), toWrite))
+	writer := ringdv1.NewValuesClient(p.NewUser(t, "writer", membertest.OneBucket("b"), membertest.ToWrite))
 	r := &ringdv1.OverwriteRequest{Key: newKey("default"), Value: []byte("new")}
 	p.put(t, r.Key, "secret")
-	equal(t, "the count of siblings", got(writer.Overwrite(t.Context(), r))(t).SiblingCount, 0)
+	expect.Equal(t, "the count of siblings", expect.Got(writer.Overwrite(t.Context(), r))(t).SiblingCount, 0)
 	p.has(t, r.Key, "new")
 	r.Return = ringdv1.PutRequest_RETURN_HEAD
-	refusedWith(t, errOf(writer.Overwrite(t.Context(), r)), codes.PermissionDenied, "returned values")
+	expect.RefusedWith(t, expect.ErrOf(writer.Overwrite(t.Context(), r)), codes.PermissionDenied, "returned values")
 }
 
 func (p protocol) testExpire(t *testing.T) {
@@ -139,10 +133,10 @@ func (p protocol) testExpire(t *testing.T) {
 		k := newKey(bucketType)
 		expire := func(r *ringdv1.ExpireRequest) *ringdv1.ExpireResponse {
 			r.Key = k
-			return got(p.values.Expire(t.Context(), r))(t)
+			return expect.Got(p.values.Expire(t.Context(), r))(t)
 		}
-		equal(t, "whether a new key is found", expire(&ringdv1.ExpireRequest{Ttl: durationpb.New(time.Hour)}).Found, false)
-		must(t, errOf(p.kv.Put(t.Context(), &ringdv1.PutRequest{Key: k, Value: []byte("v"), ContentType: "text/plain", Metadata: map[string]string{"by": "alice"}})))
+		expect.Equal(t, "whether a new key is found", expire(&ringdv1.ExpireRequest{Ttl: durationpb.New(time.Hour)}).Found, false)
+		expect.NoError(t, expect.ErrOf(p.kv.Put(t.Context(), &ringdv1.PutRequest{Key: k, Value: []byte("v"), ContentType: "text/plain", Metadata: map[string]string{"by": "alice"}})))
 
 		changes := map[time.Duration]*ringdv1.ExpireRequest{24 * time.Hour: {Ttl: durationpb.New(24 * time.Hour)}}
 		if bucketType == "sessions" {
@@ -151,15 +145,15 @@ func (p protocol) testExpire(t *testing.T) {
 		for ttl, r := range changes {
 			answer := expire(r)
 			s := p.has(t, k, "v")[0]
-			equal(t, "what is stored with the value", s.ContentType+" "+s.Metadata["by"], "text/plain alice")
-			equal(t, "the answer", fmt.Sprint(answer.Found, answer.ExpiryUnixMs, answer.Version), fmt.Sprint(true, s.ExpiryUnixMs, s.Version))
-			equal(t, "the time left", time.Until(time.UnixMilli(s.ExpiryUnixMs)).Round(time.Hour), ttl)
+			expect.Equal(t, "what is stored with the value", s.ContentType+" "+s.Metadata["by"], "text/plain alice")
+			expect.Equal(t, "the answer", fmt.Sprint(answer.Found, answer.ExpiryUnixMs, answer.Version), fmt.Sprint(true, s.ExpiryUnixMs, s.Version))
+			expect.Equal(t, "the time left", time.Until(time.UnixMilli(s.ExpiryUnixMs)).Round(time.Hour), ttl)
 		}
 
 		expire(&ringdv1.ExpireRequest{ExpiryUnixMs: new(int64(0))})
-		equal(t, "the expiry after its removal", p.has(t, k, "v")[0].ExpiryUnixMs, 0)
+		expect.Equal(t, "the expiry after its removal", p.has(t, k, "v")[0].ExpiryUnixMs, 0)
 		expire(&ringdv1.ExpireRequest{ExpiryUnixMs: new(int64(1))})
-		equal(t, "whether an expired value is found", expire(&ringdv1.ExpireRequest{ExpiryUnixMs: new(int64(0))}).Found, false)
+		expect.Equal(t, "whether an expired value is found", expire(&ringdv1.ExpireRequest{ExpiryUnixMs: new(int64(0))}).Found, false)
 		p.has(t, k)
 	}
 
@@ -168,7 +162,7 @@ func (p protocol) testExpire(t *testing.T) {
 		k := newKey(bucketType)
 		p.put(t, k, "a")
 		_, err := p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, ExpiryUnixMs: new(int64(1))})
-		refusedWith(t, err, codes.InvalidArgument, "use a strict bucket type")
+		expect.RefusedWith(t, err, codes.InvalidArgument, "use a strict bucket type")
 		p.has(t, k, "a")
 	}
 }
@@ -176,14 +170,14 @@ func (p protocol) testExpire(t *testing.T) {
 func (p protocol) testExpireIfMatch(t *testing.T) {
 	k := newKey("strict")
 	old := p.put(t, k, "old").Context
-	present := got(p.values.Overwrite(t.Context(), &ringdv1.OverwriteRequest{Key: k, Value: []byte("new")}))(t).Context
+	present := expect.Got(p.values.Overwrite(t.Context(), &ringdv1.OverwriteRequest{Key: k, Value: []byte("new")}))(t).Context
 	for _, stale := range [][]byte{old, {}} {
 		_, err := p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, ExpiryUnixMs: new(int64(1)), IfMatch: stale})
-		refusedWith(t, err, codes.FailedPrecondition, "if_match")
+		expect.RefusedWith(t, err, codes.FailedPrecondition, "if_match")
 	}
 	p.has(t, k, "new")
-	next := got(p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, Ttl: durationpb.New(time.Hour), IfMatch: present}))(t).Context
-	must(t, errOf(p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, ExpiryUnixMs: new(int64(1)), IfMatch: next})))
+	next := expect.Got(p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, Ttl: durationpb.New(time.Hour), IfMatch: present}))(t).Context
+	expect.NoError(t, expect.ErrOf(p.values.Expire(t.Context(), &ringdv1.ExpireRequest{Key: k, ExpiryUnixMs: new(int64(1)), IfMatch: next})))
 	p.has(t, k)
 }
 
@@ -200,25 +194,27 @@ func (p protocol) testExpireBesideWrites(t *testing.T) {
 		}
 		p.put(t, k, fmt.Sprint(i))
 		all.Wait()
-		equal(t, "the errors", errs, make([]error, 3))
+		expect.Equal(t, "the errors", errs, make([]error, 3))
 		p.has(t, k, fmt.Sprint(i))
 	}
 }
 
 func (p protocol) testIncrement(t *testing.T) {
-	count := func(r *ringdv1.IncrementRequest) int64 { return got(p.counters.Increment(t.Context(), r))(t).Count }
+	count := func(r *ringdv1.IncrementRequest) int64 {
+		return expect.Got(p.counters.Increment(t.Context(), r))(t).Count
+	}
 	k := newKey("counters")
-	equal(t, "the first count", count(&ringdv1.IncrementRequest{Key: k, By: 5}), 5)
-	equal(t, "the count after a subtraction", count(&ringdv1.IncrementRequest{Key: k, By: -7}), -2)
+	expect.Equal(t, "the first count", count(&ringdv1.IncrementRequest{Key: k, By: 5}), 5)
+	expect.Equal(t, "the count after a subtraction", count(&ringdv1.IncrementRequest{Key: k, By: -7}), -2)
 	once := &ringdv1.IncrementRequest{Key: k, By: 10}
 	once.Options, once.RequestId = exactlyOnce()
-	equal(t, "the counts of two attempts", []int64{count(once), count(once)}, []int64{8, 8})
+	expect.Equal(t, "the counts of two attempts", []int64{count(once), count(once)}, []int64{8, 8})
 
 	inMap := func(k *ringdv1.Key, field string, by int64) int64 {
 		return count(&ringdv1.IncrementRequest{Key: k, By: by, Fields: []*ringdv1.Field{{Kind: ringdv1.DataKind_DATA_KIND_COUNTER, Name: []byte(field)}}})
 	}
 	k = newKey("maps")
-	equal(t, "the counts of fields", []int64{inMap(k, "ab", 1), inMap(k, "a", 10), inMap(k, "ab", 1)}, []int64{1, 10, 2})
+	expect.Equal(t, "the counts of fields", []int64{inMap(k, "ab", 1), inMap(k, "a", 10), inMap(k, "ab", 1)}, []int64{1, 10, 2})
 }
 
 func (p protocol) testRefusals(t *testing.T) {
@@ -235,33 +231,33 @@ func (p protocol) testRefusals(t *testing.T) {
 		words string
 		err   error
 	}{
-		{"w is 9", errOf(p.values.Overwrite(ctx, &ringdv1.OverwriteRequest{Key: plain, Options: tooMany}))},
-		{"value_bytes_max", errOf(p.values.Overwrite(ctx, &ringdv1.OverwriteRequest{Key: plain, Value: large}))},
-		{"has the data type", errOf(p.values.Overwrite(ctx, &ringdv1.OverwriteRequest{Key: counter}))},
+		{"w is 9", expect.ErrOf(p.values.Overwrite(ctx, &ringdv1.OverwriteRequest{Key: plain, Options: tooMany}))},
+		{"value_bytes_max", expect.ErrOf(p.values.Overwrite(ctx, &ringdv1.OverwriteRequest{Key: plain, Value: large}))},
+		{"has the data type", expect.ErrOf(p.values.Overwrite(ctx, &ringdv1.OverwriteRequest{Key: counter}))},
 
-		{"has no default", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict}))},
-		{"ttl: is -1h", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict, Ttl: durationpb.New(-time.Hour)}))},
-		{"together with ttl", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict, Ttl: hour, ExpiryUnixMs: new(int64(0))}))},
-		{"at least once", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict, Ttl: hour, Options: once}))},
-		{"sloppy", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict, Ttl: hour, Options: &ringdv1.WriteOptions{Sloppy: new(true)}}))},
-		{"has the data type", errOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: counter, Ttl: hour}))},
+		{"has no default", expect.ErrOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict}))},
+		{"ttl: is -1h", expect.ErrOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict, Ttl: durationpb.New(-time.Hour)}))},
+		{"together with ttl", expect.ErrOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict, Ttl: hour, ExpiryUnixMs: new(int64(0))}))},
+		{"at least once", expect.ErrOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict, Ttl: hour, Options: once}))},
+		{"sloppy", expect.ErrOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: strict, Ttl: hour, Options: &ringdv1.WriteOptions{Sloppy: new(true)}}))},
+		{"has the data type", expect.ErrOf(p.values.Expire(ctx, &ringdv1.ExpireRequest{Key: counter, Ttl: hour}))},
 
-		{"at most once", errOf(p.counters.Increment(ctx, &ringdv1.IncrementRequest{Key: counter, By: 1, Options: atMostOnce}))},
-		{"plain values", errOf(p.counters.Increment(ctx, &ringdv1.IncrementRequest{Key: strict, By: 1}))},
-		{"can't be applied to a map", errOf(p.counters.Increment(ctx, &ringdv1.IncrementRequest{Key: newKey("maps"), By: 1}))},
+		{"at most once", expect.ErrOf(p.counters.Increment(ctx, &ringdv1.IncrementRequest{Key: counter, By: 1, Options: atMostOnce}))},
+		{"plain values", expect.ErrOf(p.counters.Increment(ctx, &ringdv1.IncrementRequest{Key: strict, By: 1}))},
+		{"can't be applied to a map", expect.ErrOf(p.counters.Increment(ctx, &ringdv1.IncrementRequest{Key: newKey("maps"), By: 1}))},
 
-		{"is not strict", errOf(p.locks.Acquire(ctx, &ringdv1.AcquireLockRequest{Key: newKey("default")}))},
-		{"is not a lock", errOf(p.locks.Acquire(ctx, &ringdv1.AcquireLockRequest{Key: strict}))},
-		{"is not a lock", errOf(p.locks.Release(ctx, &ringdv1.ReleaseLockRequest{Key: strict, LeaseId: id}))},
-		{"#waiters", errOf(p.locks.Acquire(ctx, &ringdv1.AcquireLockRequest{Key: waiters}))},
-		{"at least 1s", errOf(p.locks.Acquire(ctx, &ringdv1.AcquireLockRequest{Key: newKey("strict"), Ttl: durationpb.New(0)}))},
-		{"lease_id", errOf(p.locks.Acquire(ctx, &ringdv1.AcquireLockRequest{Key: newKey("strict"), LeaseId: "worker-1"}))},
-		{"value_bytes_max", errOf(p.locks.Acquire(ctx, &ringdv1.AcquireLockRequest{Key: newKey("strict"), Value: large}))},
-		{"lease_id", errOf(p.locks.Release(ctx, &ringdv1.ReleaseLockRequest{Key: newKey("strict")}))},
-		{"token", errOf(p.locks.Renew(ctx, &ringdv1.RenewLockRequest{Key: newKey("strict"), LeaseId: id}))},
+		{"is not strict", expect.ErrOf(p.locks.Acquire(ctx, &ringdv1.AcquireLockRequest{Key: newKey("default")}))},
+		{"is not a lock", expect.ErrOf(p.locks.Acquire(ctx, &ringdv1.AcquireLockRequest{Key: strict}))},
+		{"is not a lock", expect.ErrOf(p.locks.Release(ctx, &ringdv1.ReleaseLockRequest{Key: strict, LeaseId: id}))},
+		{"#waiters", expect.ErrOf(p.locks.Acquire(ctx, &ringdv1.AcquireLockRequest{Key: waiters}))},
+		{"at least 1s", expect.ErrOf(p.locks.Acquire(ctx, &ringdv1.AcquireLockRequest{Key: newKey("strict"), Ttl: durationpb.New(0)}))},
+		{"lease_id", expect.ErrOf(p.locks.Acquire(ctx, &ringdv1.AcquireLockRequest{Key: newKey("strict"), LeaseId: "worker-1"}))},
+		{"value_bytes_max", expect.ErrOf(p.locks.Acquire(ctx, &ringdv1.AcquireLockRequest{Key: newKey("strict"), Value: large}))},
+		{"lease_id", expect.ErrOf(p.locks.Release(ctx, &ringdv1.ReleaseLockRequest{Key: newKey("strict")}))},
+		{"token", expect.ErrOf(p.locks.Renew(ctx, &ringdv1.RenewLockRequest{Key: newKey("strict"), LeaseId: id}))},
 	} {
-		refusedWith(t, c.err, codes.InvalidArgument, c.words)
+		expect.RefusedWith(t, c.err, codes.InvalidArgument, c.words)
 	}
-	equal(t, "the expiry", p.has(t, strict, "v")[0].ExpiryUnixMs, 0)
+	expect.Equal(t, "the expiry", p.has(t, strict, "v")[0].ExpiryUnixMs, 0)
 	p.has(t, plain, "v")
 }

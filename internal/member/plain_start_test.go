@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"context"
@@ -12,7 +12,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -22,19 +24,19 @@ func TestFailingStartServesNoPlainMember(t *testing.T) {
 	t.Parallel()
 	s := startSecured(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	expect.NoError(t, err)
 	defer silent.Close()
-	config := s.config
+	config := s.Config
 	config.TLSTransition, config.AdminPasswordFile = true, ""
 	config.Listen, config.Bootstrap, config.Join = s.Endpoints().GRPC, false, []string{silent.Addr().String()}
-	must(t, s.Close())
+	expect.NoError(t, s.Close())
 
 	// The start may fail before the call arrives, or find its port taken. Then the test starts the member again.
 	wait.Until(t, "the starting member answers", func() bool {
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() {
-			_, err := Start(ctx, config)
+			_, err := member.Start(ctx, config)
 			cancel()
 			ended <- err
 		}()
@@ -43,7 +45,7 @@ func TestFailingStartServesNoPlainMember(t *testing.T) {
 		t.Log("the start ended:", <-ended)
 		return status.Code(err) != codes.Canceled && status.Code(err) != codes.Unavailable
 	})
-	refusedWith(t, err, codes.Unauthenticated, "members have to use TLS")
+	expect.RefusedWith(t, err, codes.Unauthenticated, "members have to use TLS")
 }
 
 func callAsPlainMember(ctx context.Context, addr string) error {
@@ -54,5 +56,5 @@ func callAsPlainMember(ctx context.Context, addr string) error {
 		return err
 	}
 	defer conn.Close()
-	return errOf(peerpb.NewPeerClient(conn).Control(ctx, &peerpb.ControlRequest{}, grpc.WaitForReady(true)))
+	return expect.ErrOf(peerpb.NewPeerClient(conn).Control(ctx, &peerpb.ControlRequest{}, grpc.WaitForReady(true)))
 }

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"fmt"
@@ -9,6 +9,9 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client/coord"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
@@ -16,14 +19,14 @@ import (
 func TestBookkeepingAndLeasesUnderAQuota(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	m := startAlone(t, func(*Config) {})
-	conn := connectWith(t, m, "")
+	m := membertest.StartAlone(t, func(*member.Config) {})
+	conn := membertest.Dial(t, m, "")
 	admin := ringdv1.NewAdminClient(conn)
 	shop := &ringdv1.BucketType{Name: "shop", Strict: true, BytesMax: new(uint64(1 << 30))}
-	must(t, errOf(admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: shop})))
+	expect.NoError(t, expect.ErrOf(admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: shop})))
 	b := m.Client().BucketType("shop").Bucket("b")
 	text := strings.Repeat("x", 20_000)
-	must(t, errOf(b.Put(ctx, "k", fmt.Appendf(nil, `{"n":0,"text":%q}`, text))))
+	expect.NoError(t, expect.ErrOf(b.Put(ctx, "k", fmt.Appendf(nil, `{"n":0,"text":%q}`, text))))
 
 	t.Run("receipts are small", func(t *testing.T) {
 		key := &ringdv1.Key{BucketType: "shop", Bucket: []byte("b"), Key: []byte("k")}
@@ -34,16 +37,16 @@ func TestBookkeepingAndLeasesUnderAQuota(t *testing.T) {
 				Key: key, JsonPatch: []byte(`[{"op":"increment","path":"/n","value":1}]`),
 				Return: ringdv1.PutRequest_RETURN_BODY, RequestId: keyed(name), Options: once,
 			})
-			must(t, err)
+			expect.NoError(t, err)
 			for _, s := range r.Siblings {
 				value += strings.Replace(string(s.Value), text, "x", 1)
 			}
 			return value
 		}
-		equal(t, "a patch", increment("first"), `{"n":1,"text":"x"}`)
-		equal(t, "its retry", increment("first"), `{"n":1,"text":"x"}`)
-		equal(t, "the next patch", increment("second"), `{"n":2,"text":"x"}`)
-		equal(t, "a retry after that", increment("first"), "")
+		expect.Equal(t, "a patch", increment("first"), `{"n":1,"text":"x"}`)
+		expect.Equal(t, "its retry", increment("first"), `{"n":1,"text":"x"}`)
+		expect.Equal(t, "the next patch", increment("second"), `{"n":2,"text":"x"}`)
+		expect.Equal(t, "a retry after that", increment("first"), "")
 
 		take := &ringdv1.TransactRequest{RequestId: keyed("take"), Options: once, Operations: []*ringdv1.TransactRequest_Operation{
 			{Kind: &ringdv1.TransactRequest_Operation_Get{Get: key}},
@@ -51,38 +54,38 @@ func TestBookkeepingAndLeasesUnderAQuota(t *testing.T) {
 		}}
 		for _, results := range []int{2, 0} {
 			r, err := ringdv1.NewTransactionsClient(conn).Transact(ctx, take)
-			must(t, err)
-			equal(t, "committed", r.Committed, true)
-			equal(t, "results", len(r.Results), results)
+			expect.NoError(t, err)
+			expect.Equal(t, "committed", r.Committed, true)
+			expect.Equal(t, "results", len(r.Results), results)
 		}
 		receipts, err := ringdv1.NewRangesClient(conn).CountKeys(ctx,
 			&ringdv1.CountKeysRequest{BucketType: replica.OwnType, Bucket: []byte(replica.ExpiringBucket)})
-		must(t, err)
+		expect.NoError(t, err)
 		if *receipts.Total.ValueBytes > 2000 {
 			t.Errorf("the receipts are large: %v", receipts)
 		}
 
 		shop.BytesMax = new(uint64(0))
-		must(t, errOf(admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: shop})))
-		wait.Until(t, "the quota is gone", func() bool { return !m.quotas.Covers("shop", "b") })
-		must(t, errOf(b.Put(ctx, "k", fmt.Appendf(nil, `{"n":0,"text":%q}`, text))))
+		expect.NoError(t, expect.ErrOf(admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: shop})))
+		wait.Until(t, "the quota is gone", func() bool { return !m.Quotas.Covers("shop", "b") })
+		expect.NoError(t, expect.ErrOf(b.Put(ctx, "k", fmt.Appendf(nil, `{"n":0,"text":%q}`, text))))
 		increment("third")
 		increment("fourth")
-		equal(t, "a late retry without a quota", increment("third"), `{"n":1,"text":"x"}`)
+		expect.Equal(t, "a late retry without a quota", increment("third"), `{"n":1,"text":"x"}`)
 	})
 
 	lock, err := coord.NewLock(ctx, b, "leader", time.Hour)
-	must(t, err)
+	expect.NoError(t, err)
 	lease, err := lock.TryLock(ctx)
-	must(t, err)
+	expect.NoError(t, err)
 	shop.BytesMax = new(uint64(1))
-	must(t, errOf(admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: shop})))
-	wait.Until(t, "the quota is used up", func() bool { return errOf(b.Put(ctx, "more", nil)) != nil })
+	expect.NoError(t, expect.ErrOf(admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: shop})))
+	wait.Until(t, "the quota is used up", func() bool { return expect.ErrOf(b.Put(ctx, "more", nil)) != nil })
 
 	t.Run("a lock is renewed", func(t *testing.T) {
 		token, err := lease.Detach()
-		must(t, err)
-		must(t, lock.Renew(ctx, token))
+		expect.NoError(t, err)
+		expect.NoError(t, lock.Renew(ctx, token))
 	})
 	t.Run("top names the limit, and no receipt", func(t *testing.T) {
 		var top *ringdv1.TopResponse
@@ -92,6 +95,6 @@ func TestBookkeepingAndLeasesUnderAQuota(t *testing.T) {
 				return r.Limit == "quota" && r.BucketType == "shop"
 			})
 		})
-		equal(t, "receipts among the busiest keys", strings.Contains(fmt.Sprint(top.Keys), replica.OwnType), false)
+		expect.Equal(t, "receipts among the busiest keys", strings.Contains(fmt.Sprint(top.Keys), replica.OwnType), false)
 	})
 }

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"context"
@@ -14,6 +14,9 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/redistest"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -21,10 +24,10 @@ import (
 )
 
 // awaitUsage waits until a quota of a bucket type has a usage in the given range.
-func awaitUsage(t *testing.T, m *Member, bucketType string, least, most int64) {
+func awaitUsage(t *testing.T, m *membertest.Member, bucketType string, least, most int64) {
 	t.Helper()
 	wait.For(t, "the usage of "+bucketType, func(context.Context) error {
-		all := m.quotas.Read()
+		all := m.Quotas.Read()
 		for _, q := range all {
 			if q.Buckets.Type == bucketType && q.UsedBytes >= least && q.UsedBytes <= most {
 				return nil
@@ -43,52 +46,54 @@ func refusedByQuota(t *testing.T, err error) {
 
 func TestQuotaHoldsAtEveryMember(t *testing.T) {
 	t.Parallel()
-	c, ctx := startCluster(t, 3), t.Context()
+	c, ctx := membertest.StartCluster(t, 3), t.Context()
 	limited := replica.NewBucketType("limited", 3)
 	limited.Quotas = limited.Quotas.With(replica.Quota{Bucket: "app-", Prefix: true, BytesMax: 100_000})
-	c.create(t, limited)
-	bucket := func(m *Member, name string) *client.Bucket { return m.Client().BucketType("limited").Bucket(name) }
-	last := c.members[2]
+	c.Create(t, limited)
+	bucket := func(m *membertest.Member, name string) *client.Bucket {
+		return m.Client().BucketType("limited").Bucket(name)
+	}
+	last := c.Members[2]
 	for i := range 10 {
-		must(t, errOf(bucket(last, fmt.Sprint("app-", i%2)).Put(ctx, fmt.Sprint(i), make([]byte, 9_999), client.W(client.All))))
+		expect.NoError(t, expect.ErrOf(bucket(last, fmt.Sprint("app-", i%2)).Put(ctx, fmt.Sprint(i), make([]byte, 9_999), client.W(client.All))))
 	}
-	for _, m := range c.members {
+	for _, m := range c.Members {
 		awaitUsage(t, m, "limited", 100_000, 100_000)
-		err := errOf(bucket(m, "app-new").Put(ctx, "k", nil))
+		err := expect.ErrOf(bucket(m, "app-new").Put(ctx, "k", nil))
 		refusedByQuota(t, err)
-		says(t, err, `100.0 kB are stored in the buckets of type "limited" that begin with "app-", and the limit is 100.0 kB`)
-		must(t, errOf(bucket(m, "app").Put(ctx, "k", nil)))
-		must(t, errOf(bucket(m, "app-0").Get(ctx, "0")))
+		expect.Says(t, err, `100.0 kB are stored in the buckets of type "limited" that begin with "app-", and the limit is 100.0 kB`)
+		expect.NoError(t, expect.ErrOf(bucket(m, "app").Put(ctx, "k", nil)))
+		expect.NoError(t, expect.ErrOf(bucket(m, "app-0").Get(ctx, "0")))
 	}
-	must(t, bucket(last, "app-0").Drop(ctx))
+	expect.NoError(t, bucket(last, "app-0").Drop(ctx))
 	awaitUsage(t, last, "limited", 50_000, 50_000)
 
-	stop(t, c.members[1]) // the next owners measure its partitions
+	membertest.Stop(t, c.Members[1]) // the next owners measure its partitions
 	for _, key := range []string{"1", "3", "5", "7", "9"} {
-		wait.For(t, "a deletion", func(ctx context.Context) error { return errOf(bucket(last, "app-1").Delete(ctx, key)) })
+		wait.For(t, "a deletion", func(ctx context.Context) error { return expect.ErrOf(bucket(last, "app-1").Delete(ctx, key)) })
 	}
 	awaitUsage(t, last, "limited", 0, 0)
-	must(t, errOf(bucket(last, "app-new").Put(ctx, "k", nil)))
+	expect.NoError(t, expect.ErrOf(bucket(last, "app-new").Put(ctx, "k", nil)))
 }
 
 func TestWhatAQuotaRefuses(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	m := startAlone(t, func(c *Config) { c.Redis, c.Alarms.Patience = "127.0.0.1:0", 0.01 })
-	conn := connectWith(t, m, "")
+	m := membertest.StartAlone(t, func(c *member.Config) { c.Redis, c.Alarms.Patience = "127.0.0.1:0", 0.01 })
+	conn := membertest.Dial(t, m, "")
 	admin := ringdv1.NewAdminClient(conn)
 	// create makes a bucket type whose bucket "b" is full after its first write.
 	create := func(t *testing.T, of *ringdv1.BucketType) *client.Bucket {
 		of.BucketQuotas = []*ringdv1.BucketQuota{{Bucket: []byte("b"), BytesMax: 1}}
-		must(t, errOf(admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: of})))
+		expect.NoError(t, expect.ErrOf(admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: of})))
 		return m.Client().BucketType(of.Name).Bucket("b")
 	}
 	t.Run("values", func(t *testing.T) {
 		b := create(t, &ringdv1.BucketType{Name: "plain"})
-		must(t, errOf(b.Put(ctx, "k", []byte("{}"))))
+		expect.NoError(t, expect.ErrOf(b.Put(ctx, "k", []byte("{}"))))
 		awaitUsage(t, m, "plain", 3, 3)
-		refusedByQuota(t, errOf(b.Put(ctx, "k", nil, client.Overwrite())))
-		refusedByQuota(t, errOf(b.Patch(ctx, "k", []byte(`{"a":1}`))))
+		refusedByQuota(t, expect.ErrOf(b.Put(ctx, "k", nil, client.Overwrite())))
+		refusedByQuota(t, expect.ErrOf(b.Patch(ctx, "k", []byte(`{"a":1}`))))
 		refusedByQuota(t, b.BatchPut(ctx, []client.PutItem{{Key: "x"}})[0].Err)
 		_, _, err := b.Insert(ctx, "", nil)
 		refusedByQuota(t, err)
@@ -97,20 +102,20 @@ func TestWhatAQuotaRefuses(t *testing.T) {
 			health, _ := ringdv1.NewMonitorClient(conn).Health(ctx, new(ringdv1.HealthRequest))
 			return strings.Contains(fmt.Sprint(top.GetStoredTypes()), "plain") &&
 				strings.Contains(fmt.Sprint(health.GetAlarms()), "a part of bucket type plain") &&
-				metric(t, m.observer.Registry(), "quota_used_ratio", "plain") == 3 &&
-				metric(t, m.observer.Registry(), "bucket_type_stored_bytes", "plain") > 0
+				m.Metric(t, "quota_used_ratio", "plain") == 3 &&
+				m.Metric(t, "bucket_type_stored_bytes", "plain") > 0
 		})
 	})
 	t.Run("sets", func(t *testing.T) {
 		set := create(t, &ringdv1.BucketType{Name: "sets", Data: ringdv1.DataKind_DATA_KIND_SET}).Set("k")
-		must(t, set.Add(ctx, []string{"a"}))
+		expect.NoError(t, set.Add(ctx, []string{"a"}))
 		awaitUsage(t, m, "sets", 1, 100)
 		refusedByQuota(t, set.Add(ctx, []string{"b"}))
-		must(t, set.Remove(ctx, []string{"a"}))
+		expect.NoError(t, set.Remove(ctx, []string{"a"}))
 		awaitUsage(t, m, "sets", 0, 0)
 	})
 	t.Run("transactions", func(t *testing.T) {
-		must(t, errOf(create(t, &ringdv1.BucketType{Name: "strict", Strict: true}).Put(ctx, "k", nil)))
+		expect.NoError(t, expect.ErrOf(create(t, &ringdv1.BucketType{Name: "strict", Strict: true}).Put(ctx, "k", nil)))
 		awaitUsage(t, m, "strict", 1, 1)
 		type operation = ringdv1.TransactRequest_Operation
 		in := func(bucket string) *ringdv1.Key {
@@ -120,24 +125,24 @@ func TestWhatAQuotaRefuses(t *testing.T) {
 			return &operation{Kind: &ringdv1.TransactRequest_Operation_Put{Put: &ringdv1.TransactRequest_Put{Key: in(bucket)}}}
 		}
 		transact := func(all ...*operation) error {
-			return errOf(ringdv1.NewTransactionsClient(conn).Transact(ctx, &ringdv1.TransactRequest{Operations: all}))
+			return expect.ErrOf(ringdv1.NewTransactionsClient(conn).Transact(ctx, &ringdv1.TransactRequest{Operations: all}))
 		}
-		says(t, transact(put("free"), put("b")), "quota")
+		expect.Says(t, transact(put("free"), put("b")), "quota")
 		got, err := ringdv1.NewKVClient(conn).Get(ctx, &ringdv1.GetRequest{Key: in("free")})
-		must(t, err)
-		equal(t, "values of a refused transaction", len(got.Siblings), 0)
-		must(t, transact(put("free"), &operation{Kind: &ringdv1.TransactRequest_Operation_Delete{Delete: in("b")}}))
+		expect.NoError(t, err)
+		expect.Equal(t, "values of a refused transaction", len(got.Siblings), 0)
+		expect.NoError(t, transact(put("free"), &operation{Kind: &ringdv1.TransactRequest_Operation_Delete{Delete: in("b")}}))
 		awaitUsage(t, m, "strict", 0, 0)
 	})
 	t.Run("Redis", func(t *testing.T) {
-		awaitRedisType(t, m)
+		membertest.AwaitRedisType(t, m)
 		redis := redistest.Dial(t, m.Endpoints().Redis)
 		redis.Talk("SET small v => OK \n RPUSH jobs a b => 2")
 		for range 40 { // enough for pages
 			redis.Do("RPUSH large " + strings.Repeat("x", 10_000))
 		}
 		limit := &ringdv1.BucketType{Name: "redis", BucketQuotas: []*ringdv1.BucketQuota{{Bucket: []byte("0"), BytesMax: 300_000}}}
-		must(t, errOf(admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: limit})))
+		expect.NoError(t, expect.ErrOf(admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: limit})))
 		awaitUsage(t, m, "redis", 400_000, 1<<30)
 		redis.Talk(`
 			SET k v => -OOM...
@@ -161,52 +166,52 @@ func TestWhatAQuotaRefuses(t *testing.T) {
 
 func TestQuotasHideOtherUsersBuckets(t *testing.T) {
 	t.Parallel()
-	s := startSecured(t)
+	s := membertest.StartSecured(t)
 	quotas := []*ringdv1.BucketQuota{{Bucket: []byte("mine"), BytesMax: 1}, {Bucket: []byte("theirs"), BytesMax: 1}}
 	update := &ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "default", BucketQuotas: quotas}}
-	must(t, errOf(ringdv1.NewAdminClient(s.admin).UpdateBucketType(t.Context(), update)))
-	user := s.newUser(t, "user", &ringdv1.Range{BucketType: "default", Bucket: []byte("mine")}, toRead)
-	for conn, want := range map[*grpc.ClientConn]int{user: 1, s.admin: 2} {
+	expect.NoError(t, expect.ErrOf(ringdv1.NewAdminClient(s.Admin).UpdateBucketType(t.Context(), update)))
+	user := s.NewUser(t, "user", &ringdv1.Range{BucketType: "default", Bucket: []byte("mine")}, membertest.ToRead)
+	for conn, want := range map[*grpc.ClientConn]int{user: 1, s.Admin: 2} {
 		got, err := ringdv1.NewAdminClient(conn).ListBucketTypes(t.Context(), new(ringdv1.ListBucketTypesRequest))
-		must(t, err)
-		equal(t, "visible quotas", len(got.BucketTypes[0].BucketQuotas), want)
+		expect.NoError(t, err)
+		expect.Equal(t, "visible quotas", len(got.BucketTypes[0].BucketQuotas), want)
 	}
 }
 
 func TestUsersShareConnections(t *testing.T) {
 	t.Parallel()
-	s := securedMember{ca: proctest.NewCA(t)}
-	config := securedConfig(t, s.ca, "a")
+	s := membertest.Secured{CA: proctest.NewCA(t)}
+	config := membertest.SecuredConfig(t, s.CA, "a")
 	config.ClientsMax = 9
-	s.Member = startConfig(t, config)
-	commitAll(t, s.Member, nil)
-	s.accounts = ringdv1.NewAccountsClient(s.as(t, "admin"))
+	s.Member = membertest.StartConfig(t, config)
+	membertest.CommitAll(t, s.Member, nil)
+	s.Accounts = ringdv1.NewAccountsClient(s.As(t, "admin"))
 	call := func(conn *grpc.ClientConn) error {
-		return errOf(ringdv1.NewAccountsClient(conn).WhoAmI(t.Context(), new(ringdv1.WhoAmIRequest)))
+		return expect.ErrOf(ringdv1.NewAccountsClient(conn).WhoAmI(t.Context(), new(ringdv1.WhoAmIRequest)))
 	}
-	leaked := s.newUser(t, "leaky", nil)
-	must(t, call(leaked))
+	leaked := s.NewUser(t, "leaky", nil)
+	expect.NoError(t, call(leaked))
 	for range 6 {
-		must(t, call(s.as(t, "leaky")))
+		expect.NoError(t, call(s.As(t, "leaky")))
 	}
-	equal(t, "the reserve", status.Code(call(s.as(t, "leaky"))), codes.ResourceExhausted)
-	other := s.newUser(t, "other", nil)
-	must(t, call(other))
+	expect.Equal(t, "the reserve", status.Code(call(s.As(t, "leaky"))), codes.ResourceExhausted)
+	other := s.NewUser(t, "other", nil)
+	expect.NoError(t, call(other))
 	for range config.ClientsMax {
-		must(t, call(s.as(t, "admin")))
+		expect.NoError(t, call(s.As(t, "admin")))
 	}
-	equal(t, "beyond the limit", status.Code(call(s.as(t, "other"))), codes.ResourceExhausted)
+	expect.Equal(t, "beyond the limit", status.Code(call(s.As(t, "other"))), codes.ResourceExhausted)
 
 	var redis *redistest.Conn
 	for range 8 {
-		redis = s.dialRedis(t, s.Endpoints().Redis, "leaky")
+		redis = s.DialRedis(t, s.Endpoints().Redis, "leaky")
 		redis.Talk("PING => PONG")
 	}
-	s.dialRedis(t, s.Endpoints().Redis, "leaky").Talk("PING => -ERR max number...")
-	s.dialRedis(t, s.Endpoints().Redis, "other").Talk("PING => PONG")
+	s.DialRedis(t, s.Endpoints().Redis, "leaky").Talk("PING => -ERR max number...")
+	s.DialRedis(t, s.Endpoints().Redis, "other").Talk("PING => PONG")
 
-	must(t, errOf(s.accounts.RemoveUser(t.Context(), &ringdv1.RemoveUserRequest{Name: "leaky"})))
+	expect.NoError(t, expect.ErrOf(s.Accounts.RemoveUser(t.Context(), &ringdv1.RemoveUserRequest{Name: "leaky"})))
 	wait.Until(t, "the removed user is disconnected", func() bool { return leaked.GetState() != connectivity.Ready })
 	redis.Expect(redistest.Closed)
-	equal(t, "another user's connection", other.GetState(), connectivity.Ready)
+	expect.Equal(t, "another user's connection", other.GetState(), connectivity.Ready)
 }

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"testing"
@@ -10,6 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -17,8 +19,8 @@ import (
 // until it is removed.
 func TestRequestRate(t *testing.T) {
 	t.Parallel()
-	m := startMemberWith(t, "a", func(c *Config) { c.Partitions, c.Replicas = 8, 1 })
-	commitAll(t, m, nil)
+	m := membertest.StartWith(t, "a", func(c *member.Config) { c.Partitions, c.Replicas = 8, 1 })
+	membertest.CommitAll(t, m, nil)
 	cc, err := grpc.NewClient(m.Endpoints().GRPC, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)

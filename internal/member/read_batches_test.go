@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -15,18 +17,18 @@ import (
 
 func TestStrictReadsShareMessages(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
-	c.create(t, replica.NewStrictBucketType("strict", 3))
-	m, others := c.members[0], []*filter{c.filters[c.members[1]], c.filters[c.members[2]]}
+	c := membertest.StartCluster(t, 3)
+	c.Create(t, replica.NewStrictBucketType("strict", 3))
+	m, others := c.Members[0], []*membertest.Filter{c.Filters[c.Members[1]], c.Filters[c.Members[2]]}
 	const keys = 40
 	keyAt := func(i int) replica.Key { return replica.Key{Type: "strict", Bucket: "b", Key: fmt.Sprint(i)} }
 	getAt := func(i int) replica.Get {
 		return replica.Get{Key: keyAt(i), Options: replica.Options{Timeout: 10 * time.Minute}}
 	}
 	for i := 1; i < keys; i++ { // key 0 has no value
-		w := writeOf(keyAt(i), fmt.Sprint(i))
+		w := membertest.WriteOf(keyAt(i), fmt.Sprint(i))
 		w.Options = getAt(i).Options
-		must(t, errOf(m.coord.Write(t.Context(), w, false)))
+		expect.NoError(t, expect.ErrOf(m.Coordinator.Write(t.Context(), w, false)))
 	}
 	var reading sync.WaitGroup
 	check := func(i int) func(quorum.Result, error) {
@@ -39,32 +41,32 @@ func TestStrictReadsShareMessages(t *testing.T) {
 		}
 	}
 	readAll := func() (shared, repeated int64) {
-		shared, repeated = m.metrics.SharedReads.Load(), m.metrics.Stragglers.Load()
-		m.coord.BeginGets(t.Context(), keys, func(i int) (replica.Get, func(quorum.Result, error)) { return getAt(i), check(i) })
+		shared, repeated = m.Metrics.SharedReads.Load(), m.Metrics.Stragglers.Load()
+		m.Coordinator.BeginGets(t.Context(), keys, func(i int) (replica.Get, func(quorum.Result, error)) { return getAt(i), check(i) })
 		reading.Wait()
-		return m.metrics.SharedReads.Load() - shared, m.metrics.Stragglers.Load() - repeated
+		return m.Metrics.SharedReads.Load() - shared, m.Metrics.Stragglers.Load() - repeated
 	}
-	expect := func(what string, wantRepeated int64) {
+	expectReads := func(what string, wantRepeated int64) {
 		t.Helper()
 		shared, repeated := readAll()
-		equal(t, what+": shared and repeated reads", [2]int64{shared, repeated}, [2]int64{keys, wantRepeated})
+		expect.Equal(t, what+": shared and repeated reads", [2]int64{shared, repeated}, [2]int64{keys, wantRepeated})
 	}
 
-	c.set(t, func(s *state.Settings) { s.ReadAfter = time.Minute })
+	c.Set(t, func(s *state.Settings) { s.ReadAfter = time.Minute })
 	wait.Until(t, "all owners have all keys, and no read is repeated", func() bool {
 		shared, repeated := readAll()
 		return shared == keys && repeated == 0
 	})
 
 	for _, f := range others {
-		refuse[replica.Reads](t, f, replica.KindOverloaded, always)
+		membertest.Refuse[replica.Reads](t, f, replica.KindOverloaded, membertest.Always)
 	}
-	expect("with owners that refuse", keys)
+	expectReads("with owners that refuse", keys)
 
 	// The first gets begin alone, and are held up. So the later ones wait for each other.
 	release := make(chan struct{})
 	for _, f := range others {
-		f.set(t, func(env replica.Envelope, back peer.Answerer) bool {
+		f.Set(t, func(env replica.Envelope, back peer.Answerer) bool {
 			_, isRead := env.Message.(replica.Read)
 			if isRead {
 				go func() {
@@ -75,15 +77,15 @@ func TestStrictReadsShareMessages(t *testing.T) {
 			return isRead
 		})
 	}
-	before := m.metrics.SharedReads.Load()
+	before := m.Metrics.SharedReads.Load()
 	for i := range keys {
-		m.coord.BeginGet(t.Context(), getAt(i), check(i))
+		m.Coordinator.BeginGet(t.Context(), getAt(i), check(i))
 	}
 	close(release)
 	reading.Wait()
-	equal(t, "single gets have shared messages", m.metrics.SharedReads.Load() > before, true)
+	expect.Equal(t, "single gets have shared messages", m.Metrics.SharedReads.Load() > before, true)
 
-	c.set(t, func(s *state.Settings) { s.ReadAfter = 20 * time.Millisecond })
-	hold[replica.Reads](t, others...)
-	expect("with silent owners", keys)
+	c.Set(t, func(s *state.Settings) { s.ReadAfter = 20 * time.Millisecond })
+	membertest.Hold[replica.Reads](t, others...)
+	expectReads("with silent owners", keys)
 }

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"encoding/hex"
@@ -9,23 +9,25 @@ import (
 	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica/causal"
 )
 
 func TestARaiseOfTheWindowOutlastsARestartOfAllMembers(t *testing.T) {
 	t.Parallel()
-	m := startCluster(t, 1).members[0]
+	m := membertest.StartCluster(t, 1).Members[0]
 	setWindow := func(window string) {
-		agree(t, func() error {
-			return errOf(m.Client().Admin().UpdateSettings(t.Context(),
+		membertest.Agree(t, func() error {
+			return expect.ErrOf(m.Client().Admin().UpdateSettings(t.Context(),
 				&ringdv1.UpdateSettingsRequest{Values: map[string]string{"once_window": window}}))
 		})
 	}
 	setWindow("10s")
 	setWindow("2h")
-	stop(t, m)
-	m = startConfig(t, m.config)
+	membertest.Stop(t, m)
+	m = membertest.StartConfig(t, m.Config)
 
 	// An attempt from a minute ago would have left a receipt for only ten seconds.
 	id := causal.NewRequestID(time.Now().Add(-time.Minute), [10]byte{0x70, 0, 0x80})
@@ -36,15 +38,15 @@ func TestARaiseOfTheWindowOutlastsARestartOfAllMembers(t *testing.T) {
 	}
 	var err error
 	wait.Until(t, "the member decides about the retry", func() bool {
-		err = errOf(ringdv1.NewKVClient(m.Client().Conn()).Put(t.Context(), retry))
+		err = expect.ErrOf(ringdv1.NewKVClient(m.Client().Conn()).Put(t.Context(), retry))
 		return status.Code(err) != codes.Unavailable && status.Code(err) != codes.DeadlineExceeded
 	})
-	refusedWith(t, err, codes.InvalidArgument, "more than 10s ago")
+	expect.RefusedWith(t, err, codes.InvalidArgument, "more than 10s ago")
 }
 
 // A member of release 0.8 repeats this call until it gets an answer.
 func TestAnOlderMemberGetsAnAnswerAboutRaisesOfTheWindow(t *testing.T) {
 	t.Parallel()
-	m := startMember(t, "a")
-	must(t, errOf(m.handler.Control(t.Context(), "window-raises", nil)))
+	m := membertest.Start(t, "a")
+	expect.NoError(t, expect.ErrOf(m.Handler.Control(t.Context(), "window-raises", nil)))
 }

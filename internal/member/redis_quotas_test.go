@@ -1,17 +1,20 @@
-package member
+package member_test
 
 import (
 	"strings"
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/redistest"
 )
 
 func TestRedisExpiriesChangeBeyondAQuota(t *testing.T) {
 	t.Parallel()
-	m := startAlone(t, func(c *Config) { c.Redis = "127.0.0.1:0" })
-	awaitRedisType(t, m)
+	m := membertest.StartAlone(t, func(c *member.Config) { c.Redis = "127.0.0.1:0" })
+	membertest.AwaitRedisType(t, m)
 	redis := redistest.Dial(t, m.Endpoints().Redis)
 	redis.Talk("MSET a 1 b 2 => OK \n HSET hash f v => 1")
 	for range 10 { // enough for pages
@@ -20,8 +23,8 @@ func TestRedisExpiriesChangeBeyondAQuota(t *testing.T) {
 	redis.Send(redistest.Command("SET", "text", strings.Repeat("x", 500_000)))
 	redis.Expect("OK")
 	limit := &ringdv1.BucketType{Name: "redis", BytesMax: new(uint64(1))}
-	admin := ringdv1.NewAdminClient(connectWith(t, m, ""))
-	must(t, errOf(admin.UpdateBucketType(t.Context(), &ringdv1.UpdateBucketTypeRequest{BucketType: limit})))
+	admin := ringdv1.NewAdminClient(membertest.Dial(t, m, ""))
+	expect.NoError(t, expect.ErrOf(admin.UpdateBucketType(t.Context(), &ringdv1.UpdateBucketTypeRequest{BucketType: limit})))
 	awaitUsage(t, m, "redis", 1, 1<<30)
 	redis.Talk(`
 		EXPIRE a 1000 => 1

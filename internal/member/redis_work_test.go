@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"context"
@@ -7,14 +7,16 @@ import (
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/redistest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestWorkAtTheRedisPortCounts(t *testing.T) {
 	t.Parallel()
-	s := startSecured(t)
-	admin := s.dialRedis(t, s.Endpoints().Redis, "admin")
+	s := membertest.StartSecured(t)
+	admin := s.DialRedis(t, s.Endpoints().Redis, "admin")
 	wait.Until(t, "the type for Redis exists", func() bool { return admin.Do("EXISTS k") == "0" })
 	// repeated returns format n times, filled with the numbers below n.
 	repeated := func(format string, n int) string {
@@ -25,14 +27,14 @@ func TestWorkAtTheRedisPortCounts(t *testing.T) {
 		return all.String()
 	}
 	connect := func(t *testing.T, user string) *redistest.Conn {
-		s.newUser(t, user, &ringdv1.Range{}, toRead, toWrite, toList)
-		return s.dialRedis(t, s.Endpoints().Redis, user)
+		s.NewUser(t, user, &ringdv1.Range{}, membertest.ToRead, membertest.ToWrite, membertest.ToList)
+		return s.DialRedis(t, s.Endpoints().Redis, user)
 	}
 	// The metrics come from samples, but at this low load every request is sampled.
 	awaitWork := func(t *testing.T, user string, least int) {
 		t.Helper()
 		wait.For(t, "the work of "+user, func(context.Context) error {
-			if got := metric(t, s.observer.Registry(), "user_work_total", user); got < least {
+			if got := s.Metric(t, "user_work_total", user); got < least {
 				return fmt.Errorf("got %d units, want at least %d", got, least)
 			}
 			return nil
@@ -41,7 +43,7 @@ func TestWorkAtTheRedisPortCounts(t *testing.T) {
 	awaitRefusal := func(t *testing.T, user string, c *redistest.Conn, command ...string) {
 		t.Helper()
 		limit := &ringdv1.LimitUserRequest{Name: user, WorkRate: 5}
-		must(t, errOf(ringdv1.NewUserLimitsClient(s.admin).LimitUser(t.Context(), limit)))
+		expect.NoError(t, expect.ErrOf(ringdv1.NewUserLimitsClient(s.Admin).LimitUser(t.Context(), limit)))
 		wait.Until(t, "the limit binds", func() bool { return strings.Contains(c.Call(command...).Text, "work_rate is used up") })
 	}
 
@@ -55,7 +57,7 @@ func TestWorkAtTheRedisPortCounts(t *testing.T) {
 	t.Run("PUBLISH", func(t *testing.T) {
 		c := connect(t, "publisher")
 		topics := &ringdv1.Range{BucketType: "$topics"}
-		must(t, errOf(s.accounts.Grant(t.Context(), &ringdv1.GrantRequest{User: "publisher", Actions: []ringdv1.Action{toWrite}, Range: topics})))
+		expect.NoError(t, expect.ErrOf(s.Accounts.Grant(t.Context(), &ringdv1.GrantRequest{User: "publisher", Actions: []ringdv1.Action{membertest.ToWrite}, Range: topics})))
 		publish := []string{"PUBLISH", "channel", strings.Repeat("x", 512<<10)}
 		c.Call(publish...)
 		awaitWork(t, "publisher", 32)

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"encoding/json"
@@ -12,6 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 )
 
 // httpRequest is how a client asks for an operation over HTTP. The zero value says that HTTP does not offer it.
@@ -80,17 +82,17 @@ var httpBatches = map[string]httpRequest{
 }
 
 // overHTTP returns clientRoute.send for the given requests.
-func overHTTP(requests map[string]httpRequest) func(*testing.T, *testCaller, operation) error {
-	return func(t *testing.T, v *testCaller, op operation) error {
-		if _, ok := httpRequests[op.name]; !ok && slices.Contains(request.Methods(), request.FullName(op.method)) {
-			t.Errorf("%s is not in httpRequests", op.name)
+func overHTTP(requests map[string]httpRequest) func(*testing.T, *testCaller, membertest.Operation) error {
+	return func(t *testing.T, v *testCaller, op membertest.Operation) error {
+		if _, ok := httpRequests[op.Name]; !ok && slices.Contains(request.Methods(), request.FullName(op.Method)) {
+			t.Errorf("%s is not in httpRequests", op.Name)
 		}
-		asked := requests[op.name]
+		asked := requests[op.Name]
 		if asked.method == "" {
-			return errNotCarried
+			return membertest.ErrNotCarried
 		}
 		r, err := http.NewRequestWithContext(t.Context(), asked.method, "https://"+v.Endpoints().HTTP+asked.path, strings.NewReader(asked.body))
-		must(t, err)
+		expect.NoError(t, err)
 		if asked.body != "" {
 			r.Header.Set("Content-Type", "application/json")
 		}
@@ -101,13 +103,13 @@ func overHTTP(requests map[string]httpRequest) func(*testing.T, *testCaller, ope
 			r.Header.Set("Ringd-Context", `""`)
 		}
 		response, err := v.http.Do(r)
-		must(t, err)
+		expect.NoError(t, err)
 		defer response.Body.Close()
 		if response.Header.Get("Content-Type") == "text/event-stream" {
 			return nil // the stream has no end
 		}
 		body, err := io.ReadAll(response.Body)
-		must(t, err)
+		expect.NoError(t, err)
 		return refusalIn(response.StatusCode, body)
 	}
 }

@@ -1,7 +1,6 @@
-package member
+package member_test
 
 import (
-	"crypto/tls"
 	"strings"
 	"testing"
 
@@ -10,28 +9,20 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/audit"
-	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/feature/redis/command"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/redistest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
-// dialRedis connects with the certificate of a user, or with none.
-func (s securedMember) dialRedis(t *testing.T, address, user string) *redistest.Conn {
-	source, err := certs.Open(certs.Files{Dir: s.dirOf(t, user)}, nil)
-	must(t, err)
-	conn, err := tls.Dial("tcp", address, source.Current().ClientConfig(""))
-	must(t, err)
-	return redistest.On(t, conn)
-}
-
 // overRedis carries the operations that the Redis port shares with other routes. TestRedisRights has its own ones.
-func overRedis(t *testing.T, v *testCaller, op operation) error {
-	line, ok := map[string]string{"Topics.Publish": "PUBLISH b m", "Topics.Subscribe": "SUBSCRIBE b", "Admin.Status": "INFO"}[op.name]
+func overRedis(t *testing.T, v *testCaller, op membertest.Operation) error {
+	line, ok := map[string]string{"Topics.Publish": "PUBLISH b m", "Topics.Subscribe": "SUBSCRIBE b", "Admin.Status": "INFO"}[op.Name]
 	if !ok {
-		return errNotCarried
+		return membertest.ErrNotCarried
 	}
-	switch reply := v.dialRedis(t, v.endpoints.Redis, v.user).Do(line); {
+	switch reply := v.DialRedis(t, v.Endpoints().Redis, v.user).Do(line); {
 	case strings.HasPrefix(reply, "-NOAUTH"):
 		return status.Error(codes.Unauthenticated, reply)
 	case strings.HasPrefix(reply, "-NOPERM"):
@@ -42,28 +33,20 @@ func overRedis(t *testing.T, v *testCaller, op operation) error {
 	return nil
 }
 
-// leastRequest returns a command with as few arguments as it takes.
-func leastRequest(row *command.Spec) string {
-	if row.Is(command.Container) {
-		return row.Name + " help"
-	}
-	return row.Name + strings.Repeat(" 1", max(row.Arity, -row.Arity)-1)
-}
-
 func TestRedisRights(t *testing.T) {
 	t.Parallel()
 	s := startSecured(t)
-	as := func(t *testing.T, user string) *redistest.Conn { return s.dialRedis(t, s.endpoints.Redis, user) }
+	as := func(t *testing.T, user string) *redistest.Conn { return s.DialRedis(t, s.Endpoints().Redis, user) }
 	database := &ringdv1.Range{BucketType: "redis", Bucket: []byte("0")}
-	s.newUser(t, "nobody", nil)
-	s.newUser(t, "reader", database, toRead)
-	s.newUser(t, "editor", database, toRead, toWrite)
-	s.newUser(t, "listener", &ringdv1.Range{BucketType: "$topics", Bucket: []byte("open")}, toRead)
+	s.NewUser(t, "nobody", nil)
+	s.NewUser(t, "reader", database, membertest.ToRead)
+	s.NewUser(t, "editor", database, membertest.ToRead, membertest.ToWrite)
+	s.NewUser(t, "listener", &ringdv1.Range{BucketType: "$topics", Bucket: []byte("open")}, membertest.ToRead)
 	as(t, "admin").Talk("SET k v => OK")
 
 	t.Run("logins", func(t *testing.T) {
-		redistest.Dial(t, s.endpoints.Redis).Talk("PING => -ERR this member requires TLS...")
-		login := `AUTH admin "` + adminPassword + `"`
+		redistest.Dial(t, s.Endpoints().Redis).Talk("PING => -ERR this member requires TLS...")
+		login := `AUTH admin "` + membertest.AdminPassword + `"`
 		as(t, "").Talk(`
 			HELLO 3 => -NOAUTH HELLO must...
 			SET k ` + strings.Repeat("x", 9000) + ` => -NOAUTH...
@@ -72,16 +55,16 @@ func TestRedisRights(t *testing.T) {
 			ACL WHOAMI => admin
 			RESET => RESET
 			GET k => -NOAUTH...`)
-		s.audited(t, "default", "Redis.Login", audit.Unauthenticated)
-		s.dialRedis(t, s.endpoints.RedisSentinel, "").Talk("SENTINEL masters => -NOAUTH... \n" + login + " => OK \n SENTINEL replicas ringd => []")
+		s.Audited(t, "default", "Redis.Login", audit.Unauthenticated)
+		s.DialRedis(t, s.Endpoints().RedisSentinel, "").Talk("SENTINEL masters => -NOAUTH... \n" + login + " => OK \n SENTINEL replicas ringd => []")
 		as(t, "editor").Talk("SET large " + strings.Repeat("x", 9000) + " => OK")
-		equal(t, "another user's connection is listed", strings.Contains(as(t, "reader").Do("CLIENT LIST"), "editor"), false)
+		expect.Equal(t, "another user's connection is listed", strings.Contains(as(t, "reader").Do("CLIENT LIST"), "editor"), false)
 	})
 	t.Run("every command", func(t *testing.T) {
 		stranger := as(t, "")
 		for _, row := range command.All() {
 			if !row.Is(command.BeforeLogin) {
-				stranger.Talk(leastRequest(row) + " => -...NOAUTH Authentication required.")
+				stranger.Talk(membertest.LeastRedisCommand(row) + " => -...NOAUTH Authentication required.")
 			}
 		}
 		for user, has := range map[string]command.Rights{"nobody": 0, "reader": command.ReadRight, "editor": command.ReadRight | command.WriteRight} {
@@ -90,19 +73,19 @@ func TestRedisRights(t *testing.T) {
 				if row.Rights&^has == 0 {
 					continue
 				}
-				if reply := c.Do(leastRequest(row)); !strings.HasPrefix(reply, "-NOPERM") {
+				if reply := c.Do(membertest.LeastRedisCommand(row)); !strings.HasPrefix(reply, "-NOPERM") {
 					t.Errorf("%s as %s: %s", row.Name, user, reply)
 				}
 			}
 		}
 	})
 	t.Run("counts of keys", func(t *testing.T) {
-		s.newUser(t, "lister", database, toRead, toList)
+		s.NewUser(t, "lister", database, membertest.ToRead, membertest.ToList)
 		admin := as(t, "admin")
 		admin.Talk("SELECT 1 => OK \n SET other v => OK")
 		wait.Until(t, "the count of keys", func() bool { return strings.Contains(admin.Do("INFO keyspace"), "db1:keys=1,expires=0,avg_ttl=0") })
 		for user, want := range map[string]int{"reader": 0, "lister": 1, "admin": 2} {
-			equal(t, "the databases in the INFO of "+user, strings.Count(as(t, user).Do("INFO"), ":keys="), want)
+			expect.Equal(t, "the databases in the INFO of "+user, strings.Count(as(t, user).Do("INFO"), ":keys="), want)
 		}
 	})
 	t.Run("pipelines and transactions", func(t *testing.T) {
@@ -127,13 +110,13 @@ func TestRedisRights(t *testing.T) {
 			GET k => -NOPERM...`)
 	})
 	t.Run("waiters", func(t *testing.T) {
-		s.newUser(t, "worker", database, toRead, toWrite)
+		s.NewUser(t, "worker", database, membertest.ToRead, membertest.ToWrite)
 		worker, admin := as(t, "worker"), as(t, "admin")
 		id := worker.Do("CLIENT ID")
 		worker.Send("BLPOP jobs 0")
 		wait.Until(t, "a waiter", func() bool { return strings.Contains(admin.Do("INFO clients"), "blocked_clients:1") })
 		as(t, "reader").Talk("BLPOP jobs 0 => -NOPERM... \n CLIENT UNBLOCK " + id + " => 0")
-		must(t, errOf(s.accounts.Revoke(t.Context(), &ringdv1.RevokeRequest{User: "worker", Actions: []ringdv1.Action{toWrite}, Range: database})))
+		expect.NoError(t, expect.ErrOf(s.Accounts.Revoke(t.Context(), &ringdv1.RevokeRequest{User: "worker", Actions: []ringdv1.Action{membertest.ToWrite}, Range: database})))
 		admin.Talk("RPUSH jobs job => 1")
 		worker.Expect("-NOPERM...")
 		admin.Talk("LPOP jobs => job")
@@ -149,7 +132,7 @@ func TestRedisRights(t *testing.T) {
 		admin.Talk("PUBLISH secret a => 2 \n PUBLISH open b => 2")
 		listener.Expect("[pmessage * open b]")
 		other.Talk("PING => PONG")
-		must(t, errOf(s.accounts.RemoveUser(t.Context(), &ringdv1.RemoveUserRequest{Name: "listener"})))
+		expect.NoError(t, expect.ErrOf(s.Accounts.RemoveUser(t.Context(), &ringdv1.RemoveUserRequest{Name: "listener"})))
 		other.Talk("PING => -NOAUTH...")
 		admin.Do("PUBLISH open c")
 		listener.Expect(redistest.Closed)

@@ -1,8 +1,7 @@
-package member
+package member_test
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,14 +10,12 @@ import (
 	"text/tabwriter"
 
 	"google.golang.org/grpc/codes"
-	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 )
 
 // The callers of TestRights. Those named after an action have it on the bucket that the requests name. The callers
@@ -72,105 +69,63 @@ var allowedCallers = map[string]string{
 func TestRights(t *testing.T) {
 	t.Parallel()
 	s := startSecured(t)
-	must(t, errOf(s.accounts.CreateUser(t.Context(), &ringdv1.CreateUserRequest{Name: "readwrite", Roles: []string{"readwrite"}})))
-	s.newUser(t, "no-grant", nil)
-	s.newUser(t, "read", oneBucket("b"), toRead)
-	s.newUser(t, "write", oneBucket("b"), toWrite)
-	s.newUser(t, "list", oneBucket("b"), toList)
-	s.newUser(t, "follow", oneBucket("b"), toList, toRead)
-	s.newUser(t, "call", &ringdv1.Range{BucketType: "calls", Bucket: []byte("b")}, toWrite)
-	s.newUser(t, "call-other", &ringdv1.Range{BucketType: "calls", Bucket: []byte("b2")}, toWrite)
-	s.newUser(t, "publish", &ringdv1.Range{BucketType: "$topics", Bucket: []byte("b")}, toWrite)
-	s.newUser(t, "subscribe", &ringdv1.Range{BucketType: "$topics", Bucket: []byte("b")}, toRead)
-	s.newUser(t, "other", oneBucket("b2"), toAdminister)
-	s.newUser(t, "bucket", oneBucket("b"), toAdminister)
-	s.newUser(t, "type", &ringdv1.Range{BucketType: "default"}, toAdminister)
+	expect.NoError(t, expect.ErrOf(s.Accounts.CreateUser(t.Context(), &ringdv1.CreateUserRequest{Name: "readwrite", Roles: []string{"readwrite"}})))
+	s.NewUser(t, "no-grant", nil)
+	s.NewUser(t, "read", membertest.OneBucket("b"), membertest.ToRead)
+	s.NewUser(t, "write", membertest.OneBucket("b"), membertest.ToWrite)
+	s.NewUser(t, "list", membertest.OneBucket("b"), membertest.ToList)
+	s.NewUser(t, "follow", membertest.OneBucket("b"), membertest.ToList, membertest.ToRead)
+	s.NewUser(t, "call", &ringdv1.Range{BucketType: "calls", Bucket: []byte("b")}, membertest.ToWrite)
+	s.NewUser(t, "call-other", &ringdv1.Range{BucketType: "calls", Bucket: []byte("b2")}, membertest.ToWrite)
+	s.NewUser(t, "publish", &ringdv1.Range{BucketType: "$topics", Bucket: []byte("b")}, membertest.ToWrite)
+	s.NewUser(t, "subscribe", &ringdv1.Range{BucketType: "$topics", Bucket: []byte("b")}, membertest.ToRead)
+	s.NewUser(t, "other", membertest.OneBucket("b2"), membertest.ToAdminister)
+	s.NewUser(t, "bucket", membertest.OneBucket("b"), membertest.ToAdminister)
+	s.NewUser(t, "type", &ringdv1.Range{BucketType: "default"}, membertest.ToAdminister)
 	visitors := map[string]*testCaller{"no-login": s.visitor(t, "")}
 	for user := range strings.FieldsSeq(allUsers) {
 		visitors[user] = s.visitor(t, user)
 	}
 	table := tabwriter.NewWriter(t.Output(), 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "operation\troute\t"+strings.ReplaceAll(everybody, " ", "\t"))
-	for _, op := range s.allOperations(t) {
+	for _, op := range membertest.Operations(t, s.Admin) {
+		allowed := callersOf(t, op)
 		for _, r := range clientRoutes {
-			if row, ok := op.tryAll(t, r, visitors); ok {
+			if row, ok := tryAll(t, op, allowed, r, visitors); ok {
 				fmt.Fprintln(table, row)
-			} else if op.name == "KV.Get" && !r.lacksGet {
+			} else if op.Name == "KV.Get" && !r.lacksGet {
 				t.Errorf("the route %q does not even carry a get", r.name)
 			}
-			if op.name == "Accounts.DisableAccounts" && !s.State().AccountSet().Enabled {
-				must(t, errOf(s.accounts.EnableAccounts(t.Context(), &ringdv1.EnableAccountsRequest{})))
+			if op.Name == "Accounts.DisableAccounts" && !s.State().AccountSet().Enabled {
+				expect.NoError(t, expect.ErrOf(s.Accounts.EnableAccounts(t.Context(), &ringdv1.EnableAccountsRequest{})))
 			}
 		}
 	}
-	must(t, table.Flush())
+	expect.NoError(t, table.Flush())
 }
 
-// operation is an RPC that does something by itself, with a request for it.
-type operation struct {
-	name    string
-	method  protoreflect.MethodDescriptor
-	request proto.Message
-	allowed []string
-}
-
-// servedMethods returns the RPCs of the member's gRPC port. Reflection lists its services in the order of their names.
-func (s securedMember) servedMethods(t *testing.T) (all []protoreflect.MethodDescriptor) {
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	stream, err := reflectionpb.NewServerReflectionClient(s.admin).ServerReflectionInfo(ctx)
-	must(t, err)
-	must(t, stream.Send(&reflectionpb.ServerReflectionRequest{MessageRequest: new(reflectionpb.ServerReflectionRequest_ListServices)}))
-	listed, err := stream.Recv()
-	must(t, err)
-	for _, service := range listed.GetListServicesResponse().Service {
-		d, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(service.Name))
-		must(t, err)
-		methods := d.(protoreflect.ServiceDescriptor).Methods()
-		for i := range methods.Len() {
-			all = append(all, methods.Get(i))
-		}
+// callersOf returns who may ask for an operation.
+func callersOf(t *testing.T, op membertest.Operation) []string {
+	allowed := cmp.Or(allowedCallers[op.Name], allowedCallers[string(op.Method.Parent().Name())])
+	if allowed == "" && slices.Contains(request.Methods(), request.FullName(op.Method)) {
+		t.Errorf("%s is not in allowedCallers", op.Name)
 	}
-	return all
-}
-
-// allOperations returns the operations that the member offers. It fails if a row of the core's table is not among them.
-func (s securedMember) allOperations(t *testing.T) (all []operation) {
-	unserved := request.Methods()
-	for _, method := range s.servedMethods(t) {
-		service := string(method.Parent().Name())
-		name, row := fmt.Sprintf("%s.%s", service, method.Name()), slices.Index(unserved, request.FullName(method))
-		if row >= 0 {
-			unserved = slices.Delete(unserved, row, row+1)
-		}
-		if slices.Contains(carriers, name) {
-			continue
-		}
-		allowed := cmp.Or(allowedCallers[name], allowedCallers[service])
-		if allowed == "" && row >= 0 {
-			t.Errorf("%s is not in allowedCallers", name)
-		}
-		op := operation{name, method, newMessage(t, method.Input()), strings.Fields(cmp.Or(allowed, "admin"))}
-		aimAtBucket(op.request.ProtoReflect())
-		all = append(all, op)
-	}
-	equal(t, "rows that the member does not serve", fmt.Sprint(unserved), "[]")
-	return all
+	return strings.Fields(cmp.Or(allowed, "admin"))
 }
 
 // tryAll asks for the operation as each caller, and returns the row of the table. It returns false if the route does not carry
 // the operation.
-func (op operation) tryAll(t *testing.T, r clientRoute, visitors map[string]*testCaller) (row string, carried bool) {
-	row = op.name + "\t" + r.name
+func tryAll(t *testing.T, op membertest.Operation, allowed []string, r clientRoute, visitors map[string]*testCaller) (row string, carried bool) {
+	row = op.Name + "\t" + r.name
 	for caller := range strings.FieldsSeq(everybody) {
 		want := codes.PermissionDenied
-		if r.isTrusted || slices.Contains(op.allowed, caller) {
+		if r.isTrusted || slices.Contains(allowed, caller) {
 			want = codes.OK
-		} else if caller == "no-login" || strings.HasPrefix(op.name, "Peer") {
+		} else if caller == "no-login" || strings.HasPrefix(op.Name, "Peer") {
 			want = codes.Unauthenticated
 		}
 		err := r.send(t, visitors[caller], op)
-		if errors.Is(err, errNotCarried) {
+		if errors.Is(err, membertest.ErrNotCarried) {
 			return "", false
 		}
 		got := status.Code(err)
@@ -178,7 +133,7 @@ func (op operation) tryAll(t *testing.T, r clientRoute, visitors map[string]*tes
 			got = codes.OK
 		}
 		if got != want {
-			t.Errorf("%s, %s, as %s: got %v, want %v", op.name, r.name, caller, err, want)
+			t.Errorf("%s, %s, as %s: got %v, want %v", op.Name, r.name, caller, err, want)
 		}
 		row += "\t" + cmp.Or(map[codes.Code]string{codes.OK: "yes"}[got], "-")
 	}
@@ -187,33 +142,3 @@ func (op operation) tryAll(t *testing.T, r clientRoute, visitors map[string]*tes
 
 // operationCodes say that a request has reached its operation, which has found fault with it.
 var operationCodes = []codes.Code{codes.InvalidArgument, codes.NotFound, codes.FailedPrecondition, codes.Aborted, codes.ResourceExhausted}
-
-func newMessage(t *testing.T, d protoreflect.MessageDescriptor) proto.Message {
-	kind, err := protoregistry.GlobalTypes.FindMessageByName(d.FullName())
-	must(t, err)
-	return kind.New().Interface()
-}
-
-// aimAtBucket makes a request name the bucket "b", if it can name a bucket, or else the service "b".
-func aimAtBucket(m protoreflect.Message) {
-	if r, ok := m.Interface().(*ringdv1.TransactRequest); ok {
-		r.Conditions = []*ringdv1.TransactRequest_Condition{{Key: keyInBucket("b")}}
-		r.Operations = []*ringdv1.TransactRequest_Operation{{Kind: &ringdv1.TransactRequest_Operation_Delete{Delete: keyInBucket("b")}}}
-	}
-	fields := m.Descriptor().Fields()
-	for i := range fields.Len() {
-		switch f := fields.Get(i); {
-		case f.IsList():
-		case f.Name() == "bucket", f.Name() == "topic", f.Name() == "pattern":
-			m.Set(f, protoreflect.ValueOfBytes([]byte("b")))
-		case f.Name() == "join":
-			aimAtBucket(m.Mutable(f).Message())
-		case f.Name() == "group", f.Name() == "service" && m.Descriptor().Name() == "CallRequest":
-			m.Set(f, protoreflect.ValueOfString("b"))
-		case f.Message() != nil && f.Message().Name() == "Key":
-			m.Set(f, protoreflect.ValueOfMessage(keyInBucket("b").ProtoReflect()))
-		case f.Message() != nil && f.Message().Name() == "Range":
-			m.Set(f, protoreflect.ValueOfMessage(oneBucket("b").ProtoReflect()))
-		}
-	}
-}

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"fmt"
@@ -10,6 +10,9 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
@@ -20,19 +23,19 @@ import (
 // Salvage brings back single keys of the Redis port, and a large one only with all of its pages.
 func TestSalvageRedisKeys(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1)
-	a := c.members[0]
-	old := startMemberWith(t, "old", func(c *Config) { c.Role = state.RoleGateway }, a.Endpoints().GRPC)
-	share(t, a, old)
-	stop(t, old)
-	agree(t, func() error {
-		return a.Apply(t.Context(), state.Command{RemoveMember: &state.RemoveMember{ID: old.dir.ID()}})
+	c := membertest.StartCluster(t, 1)
+	a := c.Members[0]
+	old := membertest.StartWith(t, "old", func(c *member.Config) { c.Role = state.RoleGateway }, a.Endpoints().GRPC)
+	membertest.Share(t, a, old)
+	membertest.Stop(t, old)
+	membertest.Agree(t, func() error {
+		return a.Apply(t.Context(), state.Command{RemoveMember: &state.RemoveMember{ID: old.ID}})
 	})
 	execute := func(lines string) string {
-		replies, _ := executeInTime(t, a, lines)
+		replies, _ := membertest.RedisInTime(t, a, lines)
 		return replies
 	}
-	checkLargeKey := storeLargeRedisKey(t, a)
+	checkLargeKey := membertest.StoreLargeRedisKey(t, a)
 	for _, line := range []string{"set {t}lost 1", "set {t}changed 1", "set {t}same 1", "set deleted 1", "del deleted"} {
 		execute(line)
 	}
@@ -46,28 +49,32 @@ func TestSalvageRedisKeys(t *testing.T) {
 	type counts struct{ Missing, Written, Differing, Left int }
 	salvage := func(objects map[replica.Key]causal.Object, writes bool, want counts) (lastError string) {
 		t.Helper()
-		must(t, os.RemoveAll(old.dir.Path("store")))
-		store := openStoreIn(t, old.dir.Path("store"))
+		expect.NoError(t, os.RemoveAll(old.Path("store")))
+		store := membertest.OpenStoreIn(t, old.Path("store"))
 		for k, o := range objects {
-			setRecord(t, store, dataKey(a.State().Partition(k), k), causal.AppendObject(nil, o))
+			membertest.SetRecord(t, store, membertest.DataKey(a.State().Partition(k), k), causal.AppendObject(nil, o))
 		}
-		must(t, store.Close())
+		expect.NoError(t, store.Close())
 		var p admin.SalvageProgress
-		must(t, a.salvage(t.Context(), old.config.DataDir, writes, func(latest admin.SalvageProgress) { p = latest }))
+		run := a.Salvage
+		if writes {
+			run = a.SalvageWithStrictKeys
+		}
+		expect.NoError(t, run(t.Context(), old.Config.DataDir, func(latest admin.SalvageProgress) { p = latest }))
 		lastError = fmt.Sprint(p.LastError)
 		got := counts{p.StrictKeysMissing, p.StrictKeysWritten, p.StrictKeysDiffering, p.ObjectsLeft}
-		equal(t, "counts; last error: "+lastError, got, want)
+		expect.Equal(t, "counts; last error: "+lastError, got, want)
 		return lastError
 	}
 	salvage(disk, false, counts{Missing: 2, Differing: 1})
-	equal(t, "keys without the flag", execute("exists large {t}lost"), ":0")
+	expect.Equal(t, "keys without the flag", execute("exists large {t}lost"), ":0")
 
 	withoutPages := maps.Clone(disk)
 	maps.DeleteFunc(withoutPages, func(k replica.Key, _ causal.Object) bool { return isPage(k) })
 	lastError := salvage(withoutPages, true, counts{Written: 1, Differing: 1, Left: 1})
-	equal(t, "the error names the cause", strings.Contains(lastError, "another lost disk"), true)
-	equal(t, "keys without pages", execute("exists large deleted"), ":0")
-	equal(t, "keys of the tag", execute("mget {t}lost {t}changed {t}same"), "*3 $1 1 $1 2 $1 1")
+	expect.Equal(t, "the error names the cause", strings.Contains(lastError, "another lost disk"), true)
+	expect.Equal(t, "keys without pages", execute("exists large deleted"), ":0")
+	expect.Equal(t, "keys of the tag", execute("mget {t}lost {t}changed {t}same"), "*3 $1 1 $1 2 $1 1")
 
 	salvage(disk, true, counts{Written: 1, Differing: 1})
 	checkLargeKey(a)
@@ -76,16 +83,16 @@ func TestSalvageRedisKeys(t *testing.T) {
 func isPage(k replica.Key) bool { return k.Type == state.RedisPagesType }
 
 // redisObjectsOf returns the keysets and pages of database 0 that have a value.
-func redisObjectsOf(t *testing.T, m *Member) map[replica.Key]causal.Object {
-	snapshot, err := m.data.Engine().Snapshot()
-	must(t, err)
-	defer func() { must(t, snapshot.Close()) }()
+func redisObjectsOf(t *testing.T, m *membertest.Member) map[replica.Key]causal.Object {
+	snapshot, err := m.Store.Engine().Snapshot()
+	expect.NoError(t, err)
+	defer func() { expect.NoError(t, snapshot.Close()) }()
 	objects := make(map[replica.Key]causal.Object)
 	for p := range ring.PartitionID(m.State().Ring.Partitions()) {
-		must(t, vnode.Find(snapshot, p, 0, func(f vnode.Found) bool {
-			must(t, f.Err)
+		expect.NoError(t, vnode.Find(snapshot, p, 0, func(f vnode.Found) bool {
+			expect.NoError(t, f.Err)
 			o, err := causal.DecodeObject(f.Item.Object)
-			must(t, err)
+			expect.NoError(t, err)
 			if o.Live() && f.Item.Key.Bucket == "0" {
 				objects[f.Item.Key] = o
 			}

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"cmp"
@@ -11,7 +11,10 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/txn"
@@ -20,18 +23,18 @@ import (
 // Salvage changes a strict key only if it is asked to, and only if the key has no value.
 func TestSalvageStrictKeys(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 2)
-	a, b := c.owner(3, 0), c.owner(3, 1)
+	c := membertest.StartCluster(t, 2)
+	a, b := c.Owner(3, 0), c.Owner(3, 1)
 	strict := replica.NewStrictBucketType("strict", 2)
 	strict.Time = time.Minute
-	c.create(t, strict)
-	old := startMemberWith(t, "old", func(c *Config) { c.Role = state.RoleGateway }, a.Endpoints().GRPC) // has no vote
-	share(t, a, b, old)
-	stop(t, old)
-	agree(t, func() error {
-		return a.Apply(t.Context(), state.Command{RemoveMember: &state.RemoveMember{ID: old.dir.ID()}})
+	c.Create(t, strict)
+	old := membertest.StartWith(t, "old", func(c *member.Config) { c.Role = state.RoleGateway }, a.Endpoints().GRPC) // has no vote
+	membertest.Share(t, a, b, old)
+	membertest.Stop(t, old)
+	membertest.Agree(t, func() error {
+		return a.Apply(t.Context(), state.Command{RemoveMember: &state.RemoveMember{ID: old.ID}})
 	})
-	connect(t, a, b)
+	membertest.Connect(t, a, b)
 
 	// The old states have a ballot above all that the cluster has used, as after an accepted loss of data.
 	const ballot = causal.Ballot(1<<50 + 1)
@@ -43,39 +46,39 @@ func TestSalvageStrictKeys(t *testing.T) {
 	}
 	oldValue := register(causal.Sibling{Value: []byte("old")})
 	fill := func(t *testing.T, records map[replica.Key][]byte) {
-		must(t, os.RemoveAll(old.dir.Path("store")))
-		store := openStoreIn(t, old.dir.Path("store"))
+		expect.NoError(t, os.RemoveAll(old.Path("store")))
+		store := membertest.OpenStoreIn(t, old.Path("store"))
 		for k, record := range records {
-			setRecord(t, store, dataKey(3, k), record)
+			membertest.SetRecord(t, store, membertest.DataKey(3, k), record)
 		}
-		must(t, store.Close())
+		expect.NoError(t, store.Close())
 	}
 	type counts struct{ Missing, Written, Differing, Left, Damaged uint64 }
-	admin := ringdv1.NewAdminClient(plainConn(t, a))
+	admin := ringdv1.NewAdminClient(membertest.Dial(t, a, ""))
 	run := func(t *testing.T, strictKeys bool, want counts) {
 		t.Helper()
-		stream, err := admin.Salvage(t.Context(), &ringdv1.SalvageRequest{Directory: old.config.DataDir, StrictKeys: strictKeys})
-		must(t, err)
+		stream, err := admin.Salvage(t.Context(), &ringdv1.SalvageRequest{Directory: old.Config.DataDir, StrictKeys: strictKeys})
+		expect.NoError(t, err)
 		var p *ringdv1.SalvageProgress
 		for !p.GetDone() {
 			p, err = stream.Recv()
-			must(t, err)
+			expect.NoError(t, err)
 		}
 		got := counts{p.StrictKeysMissing, p.StrictKeysWritten, p.StrictKeysDiffering, p.ObjectsLeft, p.RecordsDamaged}
-		equal(t, "counts; last error: "+p.LastError, got, want)
-		equal(t, "copies changed or hinted", p.CopiesChanged+p.ObjectsHinted, 0)
-		equal(t, "an error and its partition are reported", p.LastError != "" && len(p.PartitionsLeft) == 1, want.Left > 0)
+		expect.Equal(t, "counts; last error: "+p.LastError, got, want)
+		expect.Equal(t, "copies changed or hinted", p.CopiesChanged+p.ObjectsHinted, 0)
+		expect.Equal(t, "an error and its partition are reported", p.LastError != "" && len(p.PartitionsLeft) == 1, want.Left > 0)
 	}
-	kv := strictClientOf(t, b, "strict")
-	newKey := func() replica.Key { return keyIn(a, "strict", 3) }
+	kv := membertest.StrictClientOf(t, b, "strict")
+	newKey := func() replica.Key { return membertest.KeyIn(a, "strict", 3) }
 
 	t.Run("values", func(t *testing.T) {
 		lost, deleted, same, rewritten, deletedInOld, expired := newKey(), newKey(), newKey(), newKey(), newKey(), newKey()
-		kv.put(deleted.Key, "old")
-		must(t, errOf(kv.Delete(t.Context(), &ringdv1.DeleteRequest{Key: kv.key(deleted.Key)})))
-		kv.put(same.Key, "old")
-		kv.put(deletedInOld.Key, "new")
-		version := kv.put(rewritten.Key, "new").Version
+		kv.Write(deleted.Key, "old")
+		expect.NoError(t, expect.ErrOf(kv.Delete(t.Context(), &ringdv1.DeleteRequest{Key: kv.Key(deleted.Key)})))
+		kv.Write(same.Key, "old")
+		kv.Write(deletedInOld.Key, "new")
+		version := kv.Write(rewritten.Key, "new").Version
 		whole := causal.Sibling{
 			Value: make([]byte, 64<<10), ContentType: "text/plain", Meta: []causal.Meta{{Key: "k", Value: "v"}},
 			Expiry: time.Now().Add(time.Hour).UnixMilli(),
@@ -85,28 +88,28 @@ func TestSalvageStrictKeys(t *testing.T) {
 			deletedInOld: register(causal.Sibling{Tombstone: true}), expired: register(causal.Sibling{Value: []byte("old"), Expiry: 1}),
 		})
 		others := func() []string {
-			return []string{kv.value(deleted.Key), kv.value(same.Key), kv.value(rewritten.Key), kv.value(deletedInOld.Key), kv.value(expired.Key)}
+			return []string{kv.Value(deleted.Key), kv.Value(same.Key), kv.Value(rewritten.Key), kv.Value(deletedInOld.Key), kv.Value(expired.Key)}
 		}
 
 		run(t, false, counts{Missing: 2, Differing: 1})
-		equal(t, "the lost key is found", kv.get(lost.Key).Found, false)
-		equal(t, "values", others(), []string{"", "old", "new", "new", ""})
+		expect.Equal(t, "the lost key is found", kv.Read(lost.Key).Found, false)
+		expect.Equal(t, "values", others(), []string{"", "old", "new", "new", ""})
 
 		run(t, true, counts{Written: 2, Differing: 1})
-		equal(t, "values", others(), []string{"old", "old", "new", "new", ""})
-		equal(t, "version of the rewritten key", kv.get(rewritten.Key).Siblings[0].Version, version)
+		expect.Equal(t, "values", others(), []string{"old", "old", "new", "new", ""})
+		expect.Equal(t, "version of the rewritten key", kv.Read(rewritten.Key).Siblings[0].Version, version)
 		found, err := b.Get(t.Context(), replica.Get{Key: lost})
-		must(t, err)
+		expect.NoError(t, err)
 		got := found.Object.State()
-		equal(t, "the lost key", causal.Sibling{Value: got.Value, ContentType: got.ContentType, Meta: got.Meta, Expiry: got.Expiry}, whole)
-		equal(t, "its version is new", got.State.Version != ballot, true)
+		expect.Equal(t, "the lost key", causal.Sibling{Value: got.Value, ContentType: got.ContentType, Meta: got.Meta, Expiry: got.Expiry}, whole)
+		expect.Equal(t, "its version is new", got.State.Version != ballot, true)
 
 		run(t, true, counts{Differing: 1})
 	})
 	t.Run("unfinished transactions", func(t *testing.T) {
 		primary, changed, created, deleted := newKey(), newKey(), newKey(), newKey()
 		late, undecided, kept := newKey(), newKey(), newKey()
-		kv.put(kept.Key, "old")
+		kv.Write(kept.Key, "old")
 		before := causal.Sibling{Value: []byte("old")}
 		after := causal.Sibling{Value: []byte("new"), ValueSize: 3}
 		none := causal.Sibling{Tombstone: true}
@@ -131,7 +134,7 @@ func TestSalvageStrictKeys(t *testing.T) {
 		for k, want := range map[replica.Key]string{
 			primary: "new", changed: "new", created: "new", deleted: "", late: "old", undecided: "old", kept: "old",
 		} {
-			equal(t, "value of "+k.Key, kv.value(k.Key), want)
+			expect.Equal(t, "value of "+k.Key, kv.Value(k.Key), want)
 		}
 	})
 	// The value from before the transaction must not come back, because no later salvage would replace it.
@@ -152,51 +155,51 @@ func TestSalvageStrictKeys(t *testing.T) {
 
 		fill(t, map[replica.Key][]byte{primary: unreadable, k: locked})
 		run(t, true, counts{Left: 2, Damaged: 1})
-		equal(t, "the locked key is found", kv.get(k.Key).Found, false)
+		expect.Equal(t, "the locked key is found", kv.Read(k.Key).Found, false)
 
 		fill(t, map[replica.Key][]byte{primary: decided, k: locked})
 		run(t, true, counts{Written: 2, Damaged: 2})
-		equal(t, "value", kv.value(k.Key), "new")
+		expect.Equal(t, "value", kv.Value(k.Key), "new")
 	})
 	t.Run("a client writes between the read and the write", func(t *testing.T) {
 		k := newKey()
 		fill(t, map[replica.Key][]byte{k: oldValue})
 		var taken atomic.Bool
 		written := make(chan error, 1)
-		c.filters[b].set(t, func(env replica.Envelope, back peer.Answerer) bool {
+		c.Filters[b].Set(t, func(env replica.Envelope, back peer.Answerer) bool {
 			if _, ok := env.Message.(replica.Read); !ok || taken.Swap(true) {
 				return false
 			}
 			go func() {
-				written <- errOf(kv.Put(t.Context(), &ringdv1.PutRequest{Key: kv.key(k.Key), Value: []byte("new")}))
-				back.Answer(answerTo(env, replica.ReadAnswer{})) // what b had when the read arrived
+				written <- expect.ErrOf(kv.Put(t.Context(), &ringdv1.PutRequest{Key: kv.Key(k.Key), Value: []byte("new")}))
+				back.Answer(membertest.AnswerTo(env, replica.ReadAnswer{})) // what b had when the read arrived
 			}()
 			return true
 		})
 		run(t, true, counts{Differing: 1})
-		must(t, <-written)
-		equal(t, "value", kv.value(k.Key), "new")
+		expect.NoError(t, <-written)
+		expect.Equal(t, "value", kv.Value(k.Key), "new")
 	})
 	t.Run("failures count as left", func(t *testing.T) {
 		k := newKey()
 		fill(t, map[replica.Key][]byte{k: oldValue})
-		refuse[replica.Read](t, c.filters[b], replica.KindStorage, always)
+		membertest.Refuse[replica.Read](t, c.Filters[b], replica.KindStorage, membertest.Always)
 		run(t, false, counts{Left: 1})
-		c.filters[b].set(t, func(env replica.Envelope, back peer.Answerer) bool {
+		c.Filters[b].Set(t, func(env replica.Envelope, back peer.Answerer) bool {
 			switch env.Message.(type) {
 			case replica.Prepare, replica.Accept, replica.Forward: // b takes no part in a write, and coordinates none
-				back.Answer(answerTo(env, refusal(replica.KindStorage)))
+				back.Answer(membertest.AnswerTo(env, membertest.Refusal(replica.KindStorage)))
 				return true
 			}
 			return false
 		})
 		run(t, true, counts{Left: 1})
-		c.filters[b].clear()
+		c.Filters[b].Clear()
 		run(t, true, counts{Written: 1})
-		equal(t, "value", kv.value(k.Key), "old")
+		expect.Equal(t, "value", kv.Value(k.Key), "old")
 	})
 	t.Run("the bucket type was created again as another kind", func(t *testing.T) {
-		fill(t, map[replica.Key][]byte{newKey(): object(1), keyIn(a, "default", 3): oldValue})
+		fill(t, map[replica.Key][]byte{newKey(): membertest.Object(1), membertest.KeyIn(a, "default", 3): oldValue})
 		run(t, true, counts{Left: 2})
 	})
 }

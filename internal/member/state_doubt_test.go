@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"os"
@@ -6,6 +6,9 @@ import (
 
 	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/nodetest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
@@ -15,32 +18,31 @@ import (
 func encodeDiffering(t *testing.T, s state.State) []byte {
 	s.Settings.TransferRate++
 	encoded, err := s.Encode()
-	must(t, err)
+	expect.NoError(t, err)
 	return encoded
 }
 
 func TestRefusalCarriesNoDoubtedState(t *testing.T) {
 	node, _ := nodetest.Idle(t)
-	h := &peerHandler{sharedState: &sharedState{node: node}}
 	hasState := func() bool {
 		refusal := replica.Envelope{Message: replica.Failure{Err: replica.Errorf(replica.KindStaleRing, "stale")}}
-		return h.attachState(refusal).Message.(replica.Failure).State != nil
+		return member.AttachState(node, refusal).Message.(replica.Failure).State != nil
 	}
-	equal(t, "a trusted state is sent", hasState(), true)
-	says(t, node.Adopt(encodeDiffering(t, *node.State())), "differs")
-	equal(t, "a doubted state is sent", hasState(), false)
+	expect.Equal(t, "a trusted state is sent", hasState(), true)
+	expect.Says(t, node.Adopt(encodeDiffering(t, *node.State())), "differs")
+	expect.Equal(t, "a doubted state is sent", hasState(), false)
 }
 
 // The member does not wait for its start to be recorded, but it does wait for the votes on its state.
 func TestStartEndsOnlyWithTheRightState(t *testing.T) {
 	t.Parallel()
-	a := startMember(t, "a")
-	b := startMember(t, "b", a.Endpoints().GRPC)
+	a := membertest.Start(t, "a")
+	b := membertest.Start(t, "b", a.Endpoints().GRPC)
 	// A leader in doubt sends no log from its beginning, and b needs one for its vote.
-	wait.Until(t, "b has the log", func() bool { return len(b.node.Roles()) == 2 })
-	stop(t, b)
-	must(t, os.WriteFile(b.dir.Path(datadir.StateFile), encodeDiffering(t, *b.State()), 0o600))
-	config := b.config
+	wait.Until(t, "b has the log", func() bool { return len(b.Node.Roles()) == 2 })
+	membertest.Stop(t, b)
+	expect.NoError(t, os.WriteFile(b.Path(datadir.StateFile), encodeDiffering(t, *b.State()), 0o600))
+	config := b.Config
 	config.StartWithin = 0
-	equal(t, "the settings after the start", startConfig(t, config).State().Settings, a.State().Settings)
+	expect.Equal(t, "the settings after the start", membertest.StartConfig(t, config).State().Settings, a.State().Settings)
 }

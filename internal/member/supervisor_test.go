@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"context"
@@ -12,6 +12,9 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -47,8 +50,8 @@ func (d *cuttableDialer) setCut(isCut bool) {
 
 // A removedGateway is a supervised gateway that its cluster has removed during a network partition.
 type removedGateway struct {
-	*Supervisor
-	leader, former *Member
+	*member.Supervisor
+	leader, former *membertest.Member
 	network        cuttableDialer
 	close          func() error
 }
@@ -56,37 +59,37 @@ type removedGateway struct {
 // startRemovedGateway calls prepare before the network partition, which lasts until the caller ends it.
 func startRemovedGateway(t *testing.T, prepare func(*client.Client)) *removedGateway {
 	g := new(removedGateway)
-	g.leader = startMemberWith(t, "a", func(c *Config) {
+	g.leader = membertest.StartWith(t, "a", func(c *member.Config) {
 		c.Bootstrap = false
 		c.BootstrapExpect = 1
 		c.Replicas = 1
 	})
-	config := configOf(t, "front", g.leader.Endpoints().GRPC)
+	config := membertest.ConfigOf(t, "front", g.leader.Endpoints().GRPC)
 	config.Role = state.RoleGateway
 	config.DialMember = g.network.dial
-	config.removeGatewayAfter = 4 * time.Second
+	config.SetRemoveGatewayAfter(4 * time.Second)
 	var err error
-	g.Supervisor, err = Supervise(t.Context(), config)
-	must(t, err)
+	g.Supervisor, err = member.Supervise(t.Context(), config)
+	expect.NoError(t, err)
 	g.close = sync.OnceValue(g.Close)
-	t.Cleanup(func() { must(t, g.close()) })
-	g.former = g.Current()
+	t.Cleanup(func() { expect.NoError(t, g.close()) })
+	g.former = membertest.Wrap(g.Current())
 	prepare(g.Client())
 
 	g.network.setCut(true)
-	wait.Until(t, "the gateway is isolated", g.former.node.IsIsolated)
-	must(t, g.leader.node.Apply(t.Context(), state.Command{RemoveMember: &state.RemoveMember{ID: g.former.dir.ID()}}))
+	wait.Until(t, "the gateway is isolated", g.former.Node.IsIsolated)
+	expect.NoError(t, g.leader.Node.Apply(t.Context(), state.Command{RemoveMember: &state.RemoveMember{ID: g.former.ID}}))
 	return g
 }
 
 // interruptRestart lets the gateway learn of its removal, and cuts the network again before it can join.
 func (g *removedGateway) interruptRestart(t *testing.T) {
-	g.token <- struct{}{}
+	g.Token() <- struct{}{}
 	g.network.setCut(false)
-	wait.Until(t, "the gateway knows of its removal", func() bool { return g.former.node.RemovalWitness() != "" })
+	wait.Until(t, "the gateway knows of its removal", func() bool { return g.former.Node.RemovalWitness() != "" })
 	g.network.setCut(true)
-	<-g.token
-	wait.Until(t, "the restart has begun", func() bool { return g.former.ctx.Err() != nil })
+	<-g.Token()
+	wait.Until(t, "the restart has begun", func() bool { return g.former.IsClosed() })
 }
 
 func TestIsolatedGatewayJoinsAgainAndKeepsItsClient(t *testing.T) {
@@ -97,21 +100,21 @@ func TestIsolatedGatewayJoinsAgainAndKeepsItsClient(t *testing.T) {
 		c = local
 		var err error
 		news, err = c.Subscribe(t.Context(), "news")
-		must(t, err)
+		expect.NoError(t, err)
 	})
 	g.interruptRestart(t)
 	g.network.setCut(false)
-	wait.Until(t, "the gateway has restarted or failed", func() bool { return g.Current() != g.former || len(g.Failed()) > 0 })
+	wait.Until(t, "the gateway has restarted or failed", func() bool { return g.Current() != g.former.Member || len(g.Failed()) > 0 })
 	if len(g.Failed()) > 0 {
 		t.Fatal(<-g.Failed())
 	}
 
 	_, err := c.Bucket("b").Put(t.Context(), "k", []byte("v"), client.Overwrite())
-	must(t, err)
+	expect.NoError(t, err)
 	status, err := c.Admin().Status(t.Context(), &ringdv1.StatusRequest{})
-	must(t, err)
+	expect.NoError(t, err)
 	joined, _ := g.leader.State().MemberNamed("front")
-	equal(t, "the id of the client's member", status.GetSelf().GetId(), joined.ID.String())
+	expect.Equal(t, "the id of the client's member", status.GetSelf().GetId(), joined.ID.String())
 	wait.For(t, "the subscriber to get a message", func(ctx context.Context) error {
 		if _, err := c.Publish(ctx, "news", []byte("back")); err != nil {
 			return err
@@ -123,8 +126,8 @@ func TestIsolatedGatewayJoinsAgainAndKeepsItsClient(t *testing.T) {
 		return err
 	})
 
-	must(t, g.close())
-	equal(t, "the new member has stopped", g.Current().ctx.Err() != nil, true)
+	expect.NoError(t, g.close())
+	expect.Equal(t, "the new member has stopped", membertest.Wrap(g.Current()).IsClosed(), true)
 }
 
 func TestGatewayThatIsDrainedDuringItsRestartLeaves(t *testing.T) {
@@ -132,8 +135,8 @@ func TestGatewayThatIsDrainedDuringItsRestartLeaves(t *testing.T) {
 	g := startRemovedGateway(t, func(*client.Client) {})
 	g.interruptRestart(t)
 	g.network.setCut(false)
-	must(t, g.Drain(t.Context()))
-	equal(t, "it has left", errors.Is(receive(t, "the gateway's end", g.Failed()), cluster.ErrLeft), true)
+	expect.NoError(t, g.Drain(t.Context()))
+	expect.Equal(t, "it has left", errors.Is(wait.Receive(t, "the gateway's end", g.Failed()), cluster.ErrLeft), true)
 	wait.Until(t, "the cluster has no gateway", func() bool { return len(g.leader.State().Members) == 1 })
 }
 
@@ -141,11 +144,11 @@ func TestGatewayThatStopsDuringItsRestartJoinsWithoutSeeds(t *testing.T) {
 	t.Parallel()
 	g := startRemovedGateway(t, func(*client.Client) {})
 	g.interruptRestart(t)
-	must(t, g.close())
+	expect.NoError(t, g.close())
 	g.network.setCut(false)
-	config := g.config
+	config := g.Config()
 	config.Join = nil
-	front := startConfig(t, config)
+	front := membertest.StartConfig(t, config)
 	joined, _ := front.State().MemberNamed("front")
-	equal(t, "it is a new member", joined.ID != g.former.dir.ID(), true)
+	expect.Equal(t, "it is a new member", joined.ID != g.former.ID, true)
 }

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"context"
@@ -11,8 +11,11 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/member/stoppolicy"
+	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/internal/testing/kubemock"
+	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/ring"
 )
@@ -21,25 +24,25 @@ import (
 type statefulSet struct {
 	*testing.T
 	api  *kubemock.Server
-	pods []*Member
+	pods []*membertest.Member
 }
 
-func startStatefulSet(t *testing.T, size int, change func(*Config)) *statefulSet {
+func startStatefulSet(t *testing.T, size int, change func(*member.Config)) *statefulSet {
 	s := &statefulSet{T: t, api: kubemock.Start(t, "ringd", size)}
 	var join []string
 	for i := range size {
-		c := configOf(t, fmt.Sprint("ringd-", i), join...)
+		c := membertest.ConfigOf(t, fmt.Sprint("ringd-", i), join...)
 		c.Kubernetes, c.KubernetesAPI, c.KubernetesAccountDir = true, s.api.Addr, s.api.AccountDir
-		c.stopTimes = stoppolicy.StopDelays{Unready: time.Minute, Unread: time.Minute}
+		c.SetStopTimes(stoppolicy.StopDelays{Unready: time.Minute, Unread: time.Minute})
 		c.Alarms.Patience = 0.001
 		change(&c)
-		s.pods = append(s.pods, startConfig(t, c))
+		s.pods = append(s.pods, membertest.StartConfig(t, c))
 		join = []string{s.pods[0].Endpoints().GRPC}
 	}
-	(&testCluster{members: s.pods}).set(t, func(s *state.Settings) { s.HintEvery = 100 * time.Millisecond })
-	commitAll(t, s.pods[0], nil)
-	wait.Until(t, "all vote", func() bool { return len(s.pods[0].node.Voters()) == size })
-	connect(t, s.pods...)
+	(&membertest.Cluster{Members: s.pods}).Set(t, func(s *state.Settings) { s.HintEvery = 100 * time.Millisecond })
+	membertest.CommitAll(t, s.pods[0], nil)
+	wait.Until(t, "all vote", func() bool { return len(s.pods[0].Node.Voters()) == size })
+	membertest.Connect(t, s.pods...)
 	return s
 }
 
@@ -54,18 +57,18 @@ func (s *statefulSet) terminate(ctx context.Context, ordinals ...int) <-chan int
 }
 
 func (s *statefulSet) restart(i int) {
-	stop(s.T, s.pods[i])
-	s.pods[i] = startConfig(s.T, s.pods[i].config)
+	membertest.Stop(s.T, s.pods[i])
+	s.pods[i] = membertest.StartConfig(s.T, s.pods[i].Config)
 }
 
 // waits returns when a member has raised the alarm stop_waits with the given words. It has to be ready then.
 func (s *statefulSet) waits(i int, words string) {
 	s.Helper()
 	wait.For(s.T, "the alarm", func(context.Context) error {
-		alarms := s.pods[i].observer.Monitor().Alarms()
+		alarms := s.pods[i].Observer.Monitor().Alarms()
 		for _, a := range alarms {
 			if a.Rule.Name == "stop_waits" && strings.Contains(a.Detail, words) {
-				return errOf(s.pods[i].ready())
+				return expect.ErrOf(s.pods[i].Ready())
 			}
 		}
 		return fmt.Errorf("%q is not among %+v", words, alarms)
@@ -76,7 +79,7 @@ func (s *statefulSet) waits(i int, words string) {
 func (s *statefulSet) write() (check func()) {
 	ctx, end := context.WithCancel(s.Context())
 	bucket, written := s.pods[0].Client().Bucket("b"), 0
-	failed := async(func() error {
+	failed := wait.Async(func() error {
 		pace := time.NewTicker(100 * time.Millisecond)
 		defer pace.Stop()
 		for ; ctx.Err() == nil; written++ {
@@ -93,16 +96,16 @@ func (s *statefulSet) write() (check func()) {
 	return func() {
 		s.Helper()
 		end()
-		must(s.T, receive(s.T, "the last write", failed))
+		expect.NoError(s.T, wait.Receive(s.T, "the last write", failed))
 		for i := range written {
-			must(s.T, errOf(bucket.Get(s.Context(), fmt.Sprint(i))))
+			expect.NoError(s.T, expect.ErrOf(bucket.Get(s.Context(), fmt.Sprint(i))))
 		}
 	}
 }
 
 func TestPodsTerminate(t *testing.T) {
 	t.Parallel()
-	s := startStatefulSet(t, 5, func(*Config) {})
+	s := startStatefulSet(t, 5, func(*member.Config) {})
 	shrinkToThree(t, s)
 	stopInTurns(t, s)
 }
@@ -112,86 +115,86 @@ func stopInTurns(t *testing.T, s *statefulSet) {
 
 	// Of two, one stops. The other waits until the first is back.
 	prepared := s.terminate(t.Context(), 1, 2)
-	first := receive(t, "the first stop", prepared)
-	says(t, errOf(s.pods[first].ready()), "about to stop")
+	first := wait.Receive(t, "the first stop", prepared)
+	expect.Says(t, expect.ErrOf(s.pods[first].Ready()), "about to stop")
 	answer, err := http.Get("http://" + s.pods[first].Endpoints().HTTP + "/v1/buckets/b/keys/absent")
-	must(t, err)
-	must(t, answer.Body.Close())
-	equal(t, "the status of an unready member's answer", answer.StatusCode, http.StatusNotFound)
-	equal(t, "the answer closes its connection", answer.Close, true)
-	stop(t, s.pods[first])
+	expect.NoError(t, err)
+	expect.NoError(t, answer.Body.Close())
+	expect.Equal(t, "the status of an unready member's answer", answer.StatusCode, http.StatusNotFound)
+	expect.Equal(t, "the answer closes its connection", answer.Close, true)
+	membertest.Stop(t, s.pods[first])
 	s.waits(3-first, fmt.Sprintf("ringd-%d has the turn", first))
 	s.restart(first)
-	s.restart(receive(t, "the second stop", prepared))
+	s.restart(wait.Receive(t, "the second stop", prepared))
 
 	// A member that is down without a turn holds the stop, too.
-	connect(t, s.pods...)
-	stop(t, s.pods[1])
+	membertest.Connect(t, s.pods...)
+	membertest.Stop(t, s.pods[1])
 	prepared = s.terminate(t.Context(), 2)
 	s.waits(2, "ringd-1 does not serve")
 	check()
 
 	// The wait ends when the StatefulSet does.
 	s.api.Scale(0)
-	s.restart(receive(t, "the stop without replicas", prepared))
+	s.restart(wait.Receive(t, "the stop without replicas", prepared))
 	s.api.Scale(3)
 	s.api.DeleteNamespace()
-	s.restart(receive(t, "the stop without a namespace", s.terminate(t.Context(), 2)))
+	s.restart(wait.Receive(t, "the stop without a namespace", s.terminate(t.Context(), 2)))
 
 	// A refusal means the end only if no member goes on.
 	s.api.Fail(http.StatusForbidden)
-	connect(t, s.pods[0], s.pods[2])
+	membertest.Connect(t, s.pods[0], s.pods[2])
 	prepared = s.terminate(t.Context(), 2)
 	s.waits(2, "refuses the pod's service account")
-	receive(t, "the stop of the last", s.terminate(t.Context(), 0))
-	receive(t, "the stop of the other", prepared)
+	wait.Receive(t, "the stop of the last", s.terminate(t.Context(), 0))
+	wait.Receive(t, "the stop of the other", prepared)
 }
 
 func shrinkToThree(t *testing.T, s *statefulSet) {
 	first := s.pods[0]
 	check := s.write()
-	staged := map[ring.MemberID]state.Change{first.dir.ID(): {Weight: 2}}
-	agree(t, func() error { return first.Apply(t.Context(), state.Command{Stage: &state.Stage{Changes: staged}}) })
+	staged := map[ring.MemberID]state.Change{first.ID: {Weight: 2}}
+	membertest.Agree(t, func() error { return first.Apply(t.Context(), state.Command{Stage: &state.Stage{Changes: staged}}) })
 
 	s.api.Scale(3)
 	prepared := s.terminate(t.Context(), 3, 4)
 	for range 2 {
-		s.hasLeft(receive(t, "a leave", prepared))
+		s.hasLeft(wait.Receive(t, "a leave", prepared))
 	}
 	check()
 	s.pods = s.pods[:3]
-	share(t, s.pods...)
-	equal(t, "members", len(first.State().Members), 3)
-	equal(t, "what a person has staged", first.State().Staged, staged)
+	membertest.Share(t, s.pods...)
+	expect.Equal(t, "members", len(first.State().Members), 3)
+	expect.Equal(t, "what a person has staged", first.State().Staged, staged)
 
 	// Three replicas need three members. Once it has a place again, the member only restarts.
 	s.api.Scale(2)
 	prepared = s.terminate(t.Context(), 2)
 	s.waits(2, "has no place for it, but")
 	s.api.Scale(3)
-	equal(t, "left", s.pods[receive(t, "the stop", prepared)].Left(), false)
+	expect.Equal(t, "left", s.pods[wait.Receive(t, "the stop", prepared)].Left(), false)
 	s.restart(2)
 }
 
 func (s *statefulSet) hasLeft(i int) {
 	s.Helper()
 	m := s.pods[i]
-	equal(s.T, "left", m.Left(), true)
-	says(s.T, errOf(m.ready()), errNotServing.Error())
-	wait.Until(s.T, "the member has no vote", func() bool { return !slices.Contains(s.pods[0].node.Voters(), m.dir.ID()) })
-	stop(s.T, s.pods[i])
+	expect.Equal(s.T, "left", m.Left(), true)
+	expect.Says(s.T, expect.ErrOf(m.Ready()), member.ErrNotServing.Error())
+	wait.Until(s.T, "the member has no vote", func() bool { return !slices.Contains(s.pods[0].Node.Voters(), m.ID) })
+	membertest.Stop(s.T, s.pods[i])
 }
 
 func TestKubernetesExcludes(t *testing.T) {
-	for words, change := range map[string]func(*Config){
-		"leave out --drain":       func(c *Config) { c.Drain = true },
-		"leave out --auto-commit": func(c *Config) { c.AutoCommit = true },
-		"--role gateway":          func(c *Config) { c.Role = state.RoleGateway },
-		"StatefulSet's pod":       func(*Config) {},
+	for words, change := range map[string]func(*member.Config){
+		"leave out --drain":       func(c *member.Config) { c.Drain = true },
+		"leave out --auto-commit": func(c *member.Config) { c.AutoCommit = true },
+		"--role gateway":          func(c *member.Config) { c.Role = state.RoleGateway },
+		"StatefulSet's pod":       func(*member.Config) {},
 	} {
-		c := configOf(t, "laptop", "127.0.0.1:1")
+		c := membertest.ConfigOf(t, "laptop", "127.0.0.1:1")
 		c.Kubernetes = true
 		change(&c)
-		says(t, c.Validate(), words)
+		expect.Says(t, c.Validate(), words)
 	}
 }

@@ -1,4 +1,4 @@
-package member
+package member_test
 
 import (
 	"testing"
@@ -6,6 +6,8 @@ import (
 	"google.golang.org/grpc/codes"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
 )
 
 func (p protocol) testTransactionGrants(t *testing.T) {
@@ -25,24 +27,24 @@ func (p protocol) testTransactionGrants(t *testing.T) {
 	}
 	update := patch(&ringdv1.PatchRequest{JsonPatch: []byte("[]")})
 	as := func(user string, action ringdv1.Action) func(*ringdv1.Key, ...*operation) error {
-		c := ringdv1.NewTransactionsClient(p.newUser(t, user, &ringdv1.Range{BucketType: "strict", Bucket: []byte("mine")}, action))
+		c := ringdv1.NewTransactionsClient(p.NewUser(t, user, &ringdv1.Range{BucketType: "strict", Bucket: []byte("mine")}, action))
 		return func(absent *ringdv1.Key, operations ...*operation) error {
 			r := &ringdv1.TransactRequest{Operations: operations}
 			if absent != nil {
 				r.Conditions = []*ringdv1.TransactRequest_Condition{{Key: absent, Requires: new(ringdv1.TransactRequest_Condition_Version)}}
 			}
-			return errOf(c.Transact(t.Context(), r))
+			return expect.ErrOf(c.Transact(t.Context(), r))
 		}
 	}
-	reader, writer := as("transacts-reads", toRead), as("transacts-writes", toWrite)
-	must(t, reader(key("mine"), get("mine")))
-	must(t, writer(nil, put("mine")))
-	must(t, writer(nil, patch(&ringdv1.PatchRequest{Value: []byte("v")})))
+	reader, writer := as("transacts-reads", membertest.ToRead), as("transacts-writes", membertest.ToWrite)
+	expect.NoError(t, reader(key("mine"), get("mine")))
+	expect.NoError(t, writer(nil, put("mine")))
+	expect.NoError(t, writer(nil, patch(&ringdv1.PatchRequest{Value: []byte("v")})))
 	for _, err := range []error{
 		reader(nil, update), writer(nil, update),
 		reader(nil, get("mine"), get("theirs")), reader(key("theirs"), get("mine")), reader(nil, get("mine"), put("mine")),
 		writer(nil, put("mine"), put("theirs")), writer(nil, put("mine"), get("mine")), writer(key("mine"), put("mine")),
 	} {
-		refusedWith(t, err, codes.PermissionDenied, "")
+		expect.RefusedWith(t, err, codes.PermissionDenied, "")
 	}
 }

@@ -1,4 +1,5 @@
-// Package clustertest starts clusters inside the process of a test. Package proctest starts clusters of real processes.
+// Package clustertest starts clusters inside the process of a test, as any program would. Package membertest
+// starts single members, for tests that reach into them. Package proctest starts clusters of real processes.
 package clustertest
 
 import (

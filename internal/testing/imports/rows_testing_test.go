@@ -22,6 +22,18 @@ var testingRows = []row{
 		within: []string{"devcluster", "internal/testing/wait"},
 	},
 	{
+		folder:  "internal/testing/membertest",
+		why:     "membertest reaches into members, so it may use whatever they are made of",
+		within:  []string{all},
+		outside: []string{grpc, protobuf},
+	},
+	{
+		folder:  "internal/testing/expect",
+		why:     "the tests inside package member use expect, so it must not import a member",
+		within:  []string{"replica"},
+		outside: []string{grpc},
+	},
+	{
 		folder: "internal/testing/kubemock",
 		why:    "kubemock answers as Kubernetes does, and shares no code with the package that reads the answers",
 	},

@@ -79,6 +79,6 @@ const (
 var testOutside = []string{"go.uber.org/goleak", "pgregory.net/rapid"}
 
 // Folders that tests may import besides what their row allows, if it isn't pure.
-var testWithin = []string{"internal/testing/clustertest", "internal/testing/kubemock", "internal/testing/leaktest", "internal/member", "internal/testing/proctest", "internal/testing/reference", "internal/testing/wait"}
+var testWithin = []string{"internal/testing/clustertest", "internal/testing/expect", "internal/testing/kubemock", "internal/testing/leaktest", "internal/member", "internal/testing/membertest", "internal/testing/proctest", "internal/testing/reference", "internal/testing/wait"}
 
 var table = slices.Concat(coreRows, servingRows, testingRows)
