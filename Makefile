@@ -75,7 +75,7 @@ test: ## unit tests, five simulated runs, and one cluster of real processes; or 
 ifeq ($(PKG),./...)
 	@failed=0; \
 	$(TEST) -short $(PARALLEL) $(UNIT) || failed=1; \
-	$(TEST) -run '^TestAllocations' ./internal/member || failed=1; \
+	$(TEST) -run '^TestAllocations' ./tests/integration/requests || failed=1; \
 	$(TEST) -tags clockshift ./internal/base/clock && exit $$failed
 else
 	$(TEST) -short $(PARALLEL) $(PKG)

@@ -17,5 +17,7 @@
 // interfaces of other packages. Client requests arrive through admin.Backend and request.Member,
 // which Member implements. handler.go dispatches the messages of other members.
 //
+// The tests of features are in tests/integration. They reach into a member through [InternalsOf].
+//
 // The caller of [Start] has to watch [Member.Failed], and to call [Member.Close] once.
 package member

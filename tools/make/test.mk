@@ -11,7 +11,7 @@ AFTER ?=
 
 # A test's folder decides its tier. CONTRIBUTING.md describes the tiers.
 # Some tests of clusters can't move to tests/, because they use unexported names or are examples. The slowest come first.
-INTEGRATION := ./internal/member ./cmd/ringctl/internal/command ./tests/integration/... ./cluster ./client/coord ./service \
+INTEGRATION := ./cmd/ringctl/internal/command ./tests/integration/... ./internal/member ./cluster ./client/coord ./service \
 	./internal/testing/faultfs ./devcluster ./examples/...
 # The packages of E2E_IDLE mostly wait for timeouts. Each of the others fills two cores.
 E2E_IDLE := ./jepsen ./tests/alarms ./internal/testing/clockshift ./jepsen/onewriter

@@ -14,7 +14,7 @@ import (
 	"github.com/ringd/ringd/internal/monitor/web"
 )
 
-// The tests of logins and grants are in internal/member, and those of the scripts in browsertest/.
+// The tests of logins and grants are in tests/integration/rights, and those of the scripts in browsertest/.
 
 type services struct {
 	ringdv1.UnimplementedKVServer

@@ -101,7 +101,7 @@ var callers = []Plant{
 			Old:  "errors.Join(sendErr, selection.Err, ",
 			New:  "errors.Join(sendErr, ",
 		}},
-		Tested: &Tested{Package: "./internal/member", Test: "TestLostSlotsAreGivenBack"},
+		Tested: &Tested{Package: "./tests/integration/lifecycle", Test: "TestLostSlotsAreGivenBack"},
 	},
 	{
 		Name:    "hint-limit-for-each-executor",

@@ -25,7 +25,7 @@ import (
 	"github.com/ringd/ringd/service"
 )
 
-// The tests share one member, and each uses buckets of its own. Those of TLS, accounts and settings are in internal/member.
+// Most tests share one member, and each uses buckets of its own. Those of TLS and accounts are in tests/integration/rights.
 
 var (
 	address string         // of the member's HTTP port

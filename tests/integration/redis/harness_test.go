@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
-// The tests of TLS and accounts are in internal/member.
+// The tests of TLS and accounts are in tests/integration/rights.
 
 func TestMain(m *testing.M) { leaktest.Main(m) }
 

@@ -1,0 +1,103 @@
+package lifecycle_test
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
+	"github.com/ringd/ringd/internal/testing/wait"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode"
+)
+
+// Salvage brings back single keys of the Redis port, and a large one only with all of its pages.
+func TestSalvageRedisKeys(t *testing.T) {
+	t.Parallel()
+	c := membertest.StartCluster(t, 1)
+	a := c.Members[0]
+	old := membertest.StartWith(t, "old", func(c *member.Config) { c.Role = state.RoleGateway }, a.Endpoints().GRPC)
+	membertest.Share(t, a, old)
+	membertest.Stop(t, old)
+	membertest.Agree(t, func() error {
+		return a.Apply(t.Context(), state.Command{RemoveMember: &state.RemoveMember{ID: old.ID}})
+	})
+	execute := func(lines string) string {
+		replies, _ := membertest.RedisInTime(t, a, lines)
+		return replies
+	}
+	checkLargeKey := membertest.StoreLargeRedisKey(t, a)
+	for _, line := range []string{"set {t}lost 1", "set {t}changed 1", "set {t}same 1", "set deleted 1", "del deleted"} {
+		execute(line)
+	}
+	disk := redisObjectsOf(t, a)
+	execute("del large")
+	execute("del {t}lost; set {t}changed 2")
+	wait.Until(t, "the pages are collected", func() bool {
+		return !slices.ContainsFunc(slices.Collect(maps.Keys(redisObjectsOf(t, a))), isPage)
+	})
+
+	type counts struct{ Missing, Written, Differing, Left int }
+	salvage := func(objects map[replica.Key]causal.Object, writes bool, want counts) (lastError string) {
+		t.Helper()
+		expect.NoError(t, os.RemoveAll(old.Path("store")))
+		store := membertest.OpenStoreIn(t, old.Path("store"))
+		for k, o := range objects {
+			membertest.SetRecord(t, store, membertest.DataKey(a.State().Partition(k), k), causal.AppendObject(nil, o))
+		}
+		expect.NoError(t, store.Close())
+		var p admin.SalvageProgress
+		run := a.Salvage
+		if writes {
+			run = a.SalvageWithStrictKeys
+		}
+		expect.NoError(t, run(t.Context(), old.Config.DataDir, func(latest admin.SalvageProgress) { p = latest }))
+		lastError = fmt.Sprint(p.LastError)
+		got := counts{p.StrictKeysMissing, p.StrictKeysWritten, p.StrictKeysDiffering, p.ObjectsLeft}
+		expect.Equal(t, "counts; last error: "+lastError, got, want)
+		return lastError
+	}
+	salvage(disk, false, counts{Missing: 2, Differing: 1})
+	expect.Equal(t, "keys without the flag", execute("exists large {t}lost"), ":0")
+
+	withoutPages := maps.Clone(disk)
+	maps.DeleteFunc(withoutPages, func(k replica.Key, _ causal.Object) bool { return isPage(k) })
+	lastError := salvage(withoutPages, true, counts{Written: 1, Differing: 1, Left: 1})
+	expect.Equal(t, "the error names the cause", strings.Contains(lastError, "another lost disk"), true)
+	expect.Equal(t, "keys without pages", execute("exists large deleted"), ":0")
+	expect.Equal(t, "keys of the tag", execute("mget {t}lost {t}changed {t}same"), "*3 $1 1 $1 2 $1 1")
+
+	salvage(disk, true, counts{Written: 1, Differing: 1})
+	checkLargeKey(a)
+}
+
+func isPage(k replica.Key) bool { return k.Type == state.RedisPagesType }
+
+// redisObjectsOf returns the keysets and pages of database 0 that have a value.
+func redisObjectsOf(t *testing.T, m *membertest.Member) map[replica.Key]causal.Object {
+	snapshot, err := m.Store.Engine().Snapshot()
+	expect.NoError(t, err)
+	defer func() { expect.NoError(t, snapshot.Close()) }()
+	objects := make(map[replica.Key]causal.Object)
+	for p := range ring.PartitionID(m.State().Ring.Partitions()) {
+		expect.NoError(t, vnode.Find(snapshot, p, 0, func(f vnode.Found) bool {
+			expect.NoError(t, f.Err)
+			o, err := causal.DecodeObject(f.Item.Object)
+			expect.NoError(t, err)
+			if o.Live() && f.Item.Key.Bucket == "0" {
+				objects[f.Item.Key] = o
+			}
+			return true
+		}))
+	}
+	return objects
+}

@@ -1,0 +1,205 @@
+package lifecycle_test
+
+import (
+	"cmp"
+	"encoding/binary"
+	"hash/crc32"
+	"os"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/membertest"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/txn"
+)
+
+// Salvage changes a strict key only if it is asked to, and only if the key has no value.
+func TestSalvageStrictKeys(t *testing.T) {
+	t.Parallel()
+	c := membertest.StartCluster(t, 2)
+	a, b := c.Owner(3, 0), c.Owner(3, 1)
+	strict := replica.NewStrictBucketType("strict", 2)
+	strict.Time = time.Minute
+	c.Create(t, strict)
+	old := membertest.StartWith(t, "old", func(c *member.Config) { c.Role = state.RoleGateway }, a.Endpoints().GRPC) // has no vote
+	membertest.Share(t, a, b, old)
+	membertest.Stop(t, old)
+	membertest.Agree(t, func() error {
+		return a.Apply(t.Context(), state.Command{RemoveMember: &state.RemoveMember{ID: old.ID}})
+	})
+	membertest.Connect(t, a, b)
+
+	// The old states have a ballot above all that the cluster has used, as after an accepted loss of data.
+	const ballot = causal.Ballot(1<<50 + 1)
+	register := func(s causal.Sibling) []byte {
+		s.Dot, s.ValueSize, s.State = ballot.Dot(2), len(s.Value), cmp.Or(s.State, new(causal.State))
+		s.State.Version = ballot
+		s.State.Voted = true
+		return causal.AppendObject(nil, causal.Object{Context: causal.Ballots{Accepted: ballot}.Vector(2), Siblings: []causal.Sibling{s}})
+	}
+	oldValue := register(causal.Sibling{Value: []byte("old")})
+	fill := func(t *testing.T, records map[replica.Key][]byte) {
+		expect.NoError(t, os.RemoveAll(old.Path("store")))
+		store := membertest.OpenStoreIn(t, old.Path("store"))
+		for k, record := range records {
+			membertest.SetRecord(t, store, membertest.DataKey(3, k), record)
+		}
+		expect.NoError(t, store.Close())
+	}
+	type counts struct{ Missing, Written, Differing, Left, Damaged uint64 }
+	admin := ringdv1.NewAdminClient(membertest.Dial(t, a, ""))
+	run := func(t *testing.T, strictKeys bool, want counts) {
+		t.Helper()
+		stream, err := admin.Salvage(t.Context(), &ringdv1.SalvageRequest{Directory: old.Config.DataDir, StrictKeys: strictKeys})
+		expect.NoError(t, err)
+		var p *ringdv1.SalvageProgress
+		for !p.GetDone() {
+			p, err = stream.Recv()
+			expect.NoError(t, err)
+		}
+		got := counts{p.StrictKeysMissing, p.StrictKeysWritten, p.StrictKeysDiffering, p.ObjectsLeft, p.RecordsDamaged}
+		expect.Equal(t, "counts; last error: "+p.LastError, got, want)
+		expect.Equal(t, "copies changed or hinted", p.CopiesChanged+p.ObjectsHinted, 0)
+		expect.Equal(t, "an error and its partition are reported", p.LastError != "" && len(p.PartitionsLeft) == 1, want.Left > 0)
+	}
+	kv := membertest.StrictClientOf(t, b, "strict")
+	newKey := func() replica.Key { return membertest.KeyIn(a, "strict", 3) }
+
+	t.Run("values", func(t *testing.T) {
+		lost, deleted, same, rewritten, deletedInOld, expired := newKey(), newKey(), newKey(), newKey(), newKey(), newKey()
+		kv.Write(deleted.Key, "old")
+		expect.NoError(t, expect.ErrOf(kv.Delete(t.Context(), &ringdv1.DeleteRequest{Key: kv.Key(deleted.Key)})))
+		kv.Write(same.Key, "old")
+		kv.Write(deletedInOld.Key, "new")
+		version := kv.Write(rewritten.Key, "new").Version
+		whole := causal.Sibling{
+			Value: make([]byte, 64<<10), ContentType: "text/plain", Meta: []causal.Meta{{Key: "k", Value: "v"}},
+			Expiry: time.Now().Add(time.Hour).UnixMilli(),
+		}
+		fill(t, map[replica.Key][]byte{
+			lost: register(whole), deleted: oldValue, same: oldValue, rewritten: oldValue,
+			deletedInOld: register(causal.Sibling{Tombstone: true}), expired: register(causal.Sibling{Value: []byte("old"), Expiry: 1}),
+		})
+		others := func() []string {
+			return []string{kv.Value(deleted.Key), kv.Value(same.Key), kv.Value(rewritten.Key), kv.Value(deletedInOld.Key), kv.Value(expired.Key)}
+		}
+
+		run(t, false, counts{Missing: 2, Differing: 1})
+		expect.Equal(t, "the lost key is found", kv.Read(lost.Key).Found, false)
+		expect.Equal(t, "values", others(), []string{"", "old", "new", "new", ""})
+
+		run(t, true, counts{Written: 2, Differing: 1})
+		expect.Equal(t, "values", others(), []string{"old", "old", "new", "new", ""})
+		expect.Equal(t, "version of the rewritten key", kv.Read(rewritten.Key).Siblings[0].Version, version)
+		found, err := b.Get(t.Context(), replica.Get{Key: lost})
+		expect.NoError(t, err)
+		got := found.Object.State()
+		expect.Equal(t, "the lost key", causal.Sibling{Value: got.Value, ContentType: got.ContentType, Meta: got.Meta, Expiry: got.Expiry}, whole)
+		expect.Equal(t, "its version is new", got.State.Version != ballot, true)
+
+		run(t, true, counts{Differing: 1})
+	})
+	t.Run("unfinished transactions", func(t *testing.T) {
+		primary, changed, created, deleted := newKey(), newKey(), newKey(), newKey()
+		late, undecided, kept := newKey(), newKey(), newKey()
+		kv.Write(kept.Key, "old")
+		before := causal.Sibling{Value: []byte("old")}
+		after := causal.Sibling{Value: []byte("new"), ValueSize: 3}
+		none := causal.Sibling{Tombstone: true}
+		locked := func(s, staged causal.Sibling, primary replica.Key) []byte {
+			lock := txn.Intent[struct{}]{Transaction: replica.Transaction{ID: 7, Primary: primary}, Ticket: ballot}
+			s.State = &causal.State{Ledger: txn.Encode(&txn.Ledger{Intents: []txn.Intent[struct{}]{lock}}), Staged: &staged}
+			return register(s)
+		}
+		commit := txn.CommitRecord{ID: 7, Others: []replica.Lock{{Key: late, Ticket: ballot - 1}}}
+		for _, k := range []replica.Key{changed, created, deleted} {
+			commit.Others = append(commit.Others, replica.Lock{Key: k, Ticket: ballot})
+		}
+		decided := after
+		decided.State = &causal.State{Ledger: txn.Encode(&txn.Ledger{Commits: []txn.CommitRecord{commit}})}
+		fill(t, map[replica.Key][]byte{
+			primary: register(decided), changed: locked(before, after, primary), created: locked(none, after, primary),
+			deleted: locked(before, none, primary), late: locked(before, after, primary),
+			undecided: locked(before, after, newKey()), kept: locked(before, after, newKey()),
+		})
+		run(t, false, counts{Missing: 5, Damaged: 6})
+		run(t, true, counts{Written: 5, Damaged: 6})
+		for k, want := range map[replica.Key]string{
+			primary: "new", changed: "new", created: "new", deleted: "", late: "old", undecided: "old", kept: "old",
+		} {
+			expect.Equal(t, "value of "+k.Key, kv.Value(k.Key), want)
+		}
+	})
+	// The value from before the transaction must not come back, because no later salvage would replace it.
+	t.Run("a commit record that only a later salvage can read", func(t *testing.T) {
+		primary, k := newKey(), newKey()
+		lock := txn.Intent[struct{}]{Transaction: replica.Transaction{ID: 7, Primary: primary}, Ticket: ballot}
+		locked := register(causal.Sibling{Value: []byte("old"), State: &causal.State{
+			Ledger: txn.Encode(&txn.Ledger{Intents: []txn.Intent[struct{}]{lock}}),
+			Staged: &causal.Sibling{Value: []byte("new"), ValueSize: 3},
+		}})
+		commit := txn.CommitRecord{ID: 7, Others: []replica.Lock{{Key: k, Ticket: ballot}}}
+		decided := register(causal.Sibling{
+			Value: []byte("new"), State: &causal.State{Ledger: txn.Encode(&txn.Ledger{Commits: []txn.CommitRecord{commit}})},
+		})
+		// Like a disk error, a record in an unknown format fails the read without being corrupt.
+		unreadable := []byte{0xff}
+		unreadable = binary.BigEndian.AppendUint32(unreadable, crc32.Checksum(unreadable, crc32.MakeTable(crc32.Castagnoli)))
+
+		fill(t, map[replica.Key][]byte{primary: unreadable, k: locked})
+		run(t, true, counts{Left: 2, Damaged: 1})
+		expect.Equal(t, "the locked key is found", kv.Read(k.Key).Found, false)
+
+		fill(t, map[replica.Key][]byte{primary: decided, k: locked})
+		run(t, true, counts{Written: 2, Damaged: 2})
+		expect.Equal(t, "value", kv.Value(k.Key), "new")
+	})
+	t.Run("a client writes between the read and the write", func(t *testing.T) {
+		k := newKey()
+		fill(t, map[replica.Key][]byte{k: oldValue})
+		var taken atomic.Bool
+		written := make(chan error, 1)
+		c.Filters[b].Set(t, func(env replica.Envelope, back peer.Answerer) bool {
+			if _, ok := env.Message.(replica.Read); !ok || taken.Swap(true) {
+				return false
+			}
+			go func() {
+				written <- expect.ErrOf(kv.Put(t.Context(), &ringdv1.PutRequest{Key: kv.Key(k.Key), Value: []byte("new")}))
+				back.Answer(membertest.AnswerTo(env, replica.ReadAnswer{})) // what b had when the read arrived
+			}()
+			return true
+		})
+		run(t, true, counts{Differing: 1})
+		expect.NoError(t, <-written)
+		expect.Equal(t, "value", kv.Value(k.Key), "new")
+	})
+	t.Run("failures count as left", func(t *testing.T) {
+		k := newKey()
+		fill(t, map[replica.Key][]byte{k: oldValue})
+		membertest.Refuse[replica.Read](t, c.Filters[b], replica.KindStorage, membertest.Always)
+		run(t, false, counts{Left: 1})
+		c.Filters[b].Set(t, func(env replica.Envelope, back peer.Answerer) bool {
+			switch env.Message.(type) {
+			case replica.Prepare, replica.Accept, replica.Forward: // b takes no part in a write, and coordinates none
+				back.Answer(membertest.AnswerTo(env, membertest.Refusal(replica.KindStorage)))
+				return true
+			}
+			return false
+		})
+		run(t, true, counts{Left: 1})
+		c.Filters[b].Clear()
+		run(t, true, counts{Written: 1})
+		expect.Equal(t, "value", kv.Value(k.Key), "old")
+	})
+	t.Run("the bucket type was created again as another kind", func(t *testing.T) {
+		fill(t, map[replica.Key][]byte{newKey(): membertest.Object(1), membertest.KeyIn(a, "default", 3): oldValue})
+		run(t, true, counts{Left: 2})
+	})
+}

@@ -1,0 +1,3 @@
+// Package strict tests strict keys and their transactions on whole members.
+// It has only tests.
+package strict
