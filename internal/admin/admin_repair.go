@@ -7,6 +7,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/clock"
 	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/replica"
@@ -59,8 +60,8 @@ func (p *progressReporter[T]) end(last *T, err error) error {
 	return p.send(last)
 }
 
-func scopeFrom(bucketType *string, partition *uint32) RepairScope {
-	var what RepairScope
+func scopeFrom(bucketType *string, partition *uint32) reports.RepairScope {
+	var what reports.RepairScope
 	if bucketType != nil {
 		what.BucketType = *bucketType
 	}
@@ -86,7 +87,7 @@ func (s *Admin) Repair(r *ringdv1.RepairRequest, stream ringdv1.Admin_RepairServ
 	defer cancel()
 	out := progressReporter[ringdv1.RepairProgress]{send: stream.Send, cancel: cancel}
 	last := new(ringdv1.RepairProgress)
-	err = s.backend.Repair(ctx, scopeFrom(r.BucketType, r.Partition), func(p RepairProgress) {
+	err = s.backend.Repair(ctx, scopeFrom(r.BucketType, r.Partition), func(p reports.RepairProgress) {
 		last = repairTo(clusterState, p)
 		out.report(last, false)
 	})
@@ -94,7 +95,7 @@ func (s *Admin) Repair(r *ringdv1.RepairRequest, stream ringdv1.Admin_RepairServ
 	return out.end(last, err)
 }
 
-func repairTo(clusterState *state.State, p RepairProgress) *ringdv1.RepairProgress {
+func repairTo(clusterState *state.State, p reports.RepairProgress) *ringdv1.RepairProgress {
 	out := &ringdv1.RepairProgress{
 		SessionsTotal:  uint64(p.SessionsTotal),
 		SessionsDone:   uint64(p.SessionsDone),
@@ -157,7 +158,7 @@ func (s *Admin) Transfers(ctx context.Context, r *ringdv1.TransfersRequest) (*ri
 }
 
 // transfers returns the member's transfers. If awaitsHints is set, it first waits for hinted handoff.
-func (s *Admin) transfers(ctx context.Context, awaitsHints bool) (Transfers, error) {
+func (s *Admin) transfers(ctx context.Context, awaitsHints bool) (reports.Transfers, error) {
 	if !awaitsHints {
 		return s.backend.Transfers(), nil
 	}
@@ -167,7 +168,7 @@ func (s *Admin) transfers(ctx context.Context, awaitsHints bool) (Transfers, err
 	return t, err
 }
 
-func transferTo(clusterState *state.State, t Transfer) *ringdv1.Transfer {
+func transferTo(clusterState *state.State, t reports.Transfer) *ringdv1.Transfer {
 	out := &ringdv1.Transfer{
 		Kind:       t.Kind,
 		Partition:  uint32(t.Partition),
@@ -218,8 +219,8 @@ func (s *Admin) Verify(r *ringdv1.VerifyRequest, stream ringdv1.Admin_VerifyServ
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
 	out := progressReporter[ringdv1.VerifyProgress]{send: stream.Send, cancel: cancel}
-	var last VerifyProgress
-	err = s.backend.Verify(ctx, scopeFrom(r.BucketType, r.Partition), r.List, func(p VerifyProgress) {
+	var last reports.VerifyProgress
+	err = s.backend.Verify(ctx, scopeFrom(r.BucketType, r.Partition), r.List, func(p reports.VerifyProgress) {
 		last = p
 		p.Unreachable = withNames(clusterState, p.Unreachable...)
 		for len(p.Differences) > differencesAtOnce {
@@ -237,7 +238,7 @@ func (s *Admin) Verify(r *ringdv1.VerifyRequest, stream ringdv1.Admin_VerifyServ
 	return out.end(end, err)
 }
 
-func verifyTo(p VerifyProgress) *ringdv1.VerifyProgress {
+func verifyTo(p reports.VerifyProgress) *ringdv1.VerifyProgress {
 	out := &ringdv1.VerifyProgress{
 		PartitionsTotal: uint64(p.PartitionsTotal), PartitionsDone: uint64(p.PartitionsDone),
 		KeysCompared: uint64(p.KeysCompared), KeysDiffer: uint64(p.KeysDiffer), Unreachable: p.Unreachable,
@@ -256,7 +257,7 @@ func keyTo(k replica.Key) *ringdv1.Key {
 	return &ringdv1.Key{BucketType: k.Type, Bucket: []byte(k.Bucket), Key: []byte(k.Key)}
 }
 
-func differenceCopyTo(c DifferenceCopy) *ringdv1.Difference_Copy {
+func differenceCopyTo(c reports.DifferenceCopy) *ringdv1.Difference_Copy {
 	out := &ringdv1.Difference_Copy{MemberId: c.Owner.String()}
 	switch {
 	case c.Corrupt:
@@ -293,7 +294,7 @@ func (s *Admin) CheckTrees(r *ringdv1.CheckTreesRequest, stream ringdv1.Admin_Ch
 	out := progressReporter[ringdv1.CheckTreesProgress]{send: stream.Send, cancel: cancel}
 	last := new(ringdv1.CheckTreesProgress)
 	named := 0
-	err := s.backend.CheckTrees(ctx, partitionFrom(r.Partition), func(p TreeProgress) {
+	err := s.backend.CheckTrees(ctx, partitionFrom(r.Partition), func(p reports.TreeProgress) {
 		last = &ringdv1.CheckTreesProgress{
 			PartitionsTotal: uint64(p.PartitionsTotal),
 			PartitionsDone:  uint64(p.PartitionsDone),

@@ -15,6 +15,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
@@ -28,17 +29,17 @@ var (
 // repairing is a member that reports what a test gives it.
 type repairing struct {
 	baseMember
-	scope   RepairScope
-	repair  []RepairProgress
-	verify  []VerifyProgress
-	trees   []TreeProgress
-	moving  Transfers
+	scope   reports.RepairScope
+	repair  []reports.RepairProgress
+	verify  []reports.VerifyProgress
+	trees   []reports.TreeProgress
+	moving  reports.Transfers
 	lacking Incomplete
-	losses  []IncompleteProgress
-	disk    Disk
+	losses  []reports.IncompleteProgress
+	disk    reports.Disk
 	failure error
-	salvage map[string][]SalvageProgress // by directory
-	listed  bool                         // whether Verify was asked for the differences
+	salvage map[string][]reports.SalvageProgress // by directory
+	listed  bool                                 // whether Verify was asked for the differences
 }
 
 func (*repairing) State() *state.State {
@@ -47,33 +48,33 @@ func (*repairing) State() *state.State {
 
 func (*repairing) Self() Self { return Self{ID: firstID} }
 
-func (r *repairing) Transfers() Transfers { return r.moving }
+func (r *repairing) Transfers() reports.Transfers { return r.moving }
 
-func (r *repairing) Disk() Disk { return r.disk }
+func (r *repairing) Disk() reports.Disk { return r.disk }
 
 func (r *repairing) Incomplete() Incomplete { return r.lacking }
 
-func (r *repairing) RepairIncomplete(ctx context.Context, p *ring.PartitionID, report func(IncompleteProgress)) error {
-	r.scope = RepairScope{Partition: p}
+func (r *repairing) RepairIncomplete(ctx context.Context, p *ring.PartitionID, report func(reports.IncompleteProgress)) error {
+	r.scope = reports.RepairScope{Partition: p}
 	return reportAll(ctx, r.losses, report, r.failure)
 }
 
-func (r *repairing) Repair(ctx context.Context, what RepairScope, report func(RepairProgress)) error {
+func (r *repairing) Repair(ctx context.Context, what reports.RepairScope, report func(reports.RepairProgress)) error {
 	r.scope = what
 	return reportAll(ctx, r.repair, report, r.failure)
 }
 
-func (r *repairing) Verify(ctx context.Context, what RepairScope, list bool, report func(VerifyProgress)) error {
+func (r *repairing) Verify(ctx context.Context, what reports.RepairScope, list bool, report func(reports.VerifyProgress)) error {
 	r.scope, r.listed = what, list
 	return reportAll(ctx, r.verify, report, r.failure)
 }
 
-func (r *repairing) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(TreeProgress)) error {
-	r.scope = RepairScope{Partition: p}
+func (r *repairing) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(reports.TreeProgress)) error {
+	r.scope = reports.RepairScope{Partition: p}
 	return reportAll(ctx, r.trees, report, r.failure)
 }
 
-func (r *repairing) Salvage(ctx context.Context, directory string, report func(SalvageProgress)) error {
+func (r *repairing) Salvage(ctx context.Context, directory string, report func(reports.SalvageProgress)) error {
 	return reportAll(ctx, r.salvage[directory], report, r.failure)
 }
 
@@ -108,7 +109,7 @@ func (s *sent[T]) Send(m *T) error {
 func TestRepairStream(t *testing.T) {
 	b := &repairing{}
 	for i := range 1000 {
-		b.repair = append(b.repair, RepairProgress{SessionsTotal: 1000, SessionsDone: i + 1, KeysDiffered: 2, ObjectsSent: 3, BytesSent: 4, BytesRead: 5})
+		b.repair = append(b.repair, reports.RepairProgress{SessionsTotal: 1000, SessionsDone: i + 1, KeysDiffered: 2, ObjectsSent: 3, BytesSent: 4, BytesRead: 5})
 	}
 	b.repair[999].SessionsDone, b.repair[999].SessionsFailed, b.repair[999].LastError = 999, 1, errors.New("no answer from member "+firstID.String())
 	stream := &sent[ringdv1.RepairProgress]{ctx: t.Context()}
@@ -136,7 +137,7 @@ func TestRepairStream(t *testing.T) {
 // has gone.
 func TestLongCallsEnd(t *testing.T) {
 	b := &repairing{failure: replica.Errorf(replica.KindNotFound, "no such bucket type")}
-	b.verify = []VerifyProgress{{Unreachable: []string{"a"}}, {Unreachable: []string{"b"}}, {Unreachable: []string{"c"}}}
+	b.verify = []reports.VerifyProgress{{Unreachable: []string{"a"}}, {Unreachable: []string{"b"}}, {Unreachable: []string{"c"}}}
 	stream := &sent[ringdv1.VerifyProgress]{ctx: t.Context()}
 	if err := NewAdmin(b).Verify(&ringdv1.VerifyRequest{}, stream); status.Code(err) != codes.NotFound || stream.got[len(stream.got)-1].Done {
 		t.Errorf("%v, sent %v", err, stream.got)
@@ -153,11 +154,11 @@ func TestLongCallsEnd(t *testing.T) {
 func TestVerifyStream(t *testing.T) {
 	b := &repairing{}
 	const differences = 250
-	p := VerifyProgress{PartitionsTotal: 2, PartitionsDone: 1, KeysCompared: 1000, KeysDiffer: differences}
+	p := reports.VerifyProgress{PartitionsTotal: 2, PartitionsDone: 1, KeysCompared: 1000, KeysDiffer: differences}
 	for i := range differences {
-		p.Differences = append(p.Differences, Difference{
+		p.Differences = append(p.Differences, reports.Difference{
 			Key: replica.Key{Type: "t", Bucket: "b", Key: fmt.Sprint(i)}, Partition: 3,
-			Copies: []DifferenceCopy{
+			Copies: []reports.DifferenceCopy{
 				{Owner: firstID, Object: causal.Object{
 					Context:  causal.Vector{{Actor: 5, Counter: 2}},
 					Siblings: []causal.Sibling{{Dot: causal.Dot{Actor: 5, Counter: 1}}, {Dot: causal.Dot{Actor: 5, Counter: 2}, Tombstone: true}},
@@ -167,7 +168,7 @@ func TestVerifyStream(t *testing.T) {
 			},
 		})
 	}
-	b.verify = []VerifyProgress{p, {PartitionsTotal: 2, PartitionsDone: 2, KeysCompared: 1500, KeysDiffer: differences, Unreachable: []string{"partition 1: member " + firstID.String() + ": no answer"}}}
+	b.verify = []reports.VerifyProgress{p, {PartitionsTotal: 2, PartitionsDone: 2, KeysCompared: 1500, KeysDiffer: differences, Unreachable: []string{"partition 1: member " + firstID.String() + ": no answer"}}}
 	stream := &sent[ringdv1.VerifyProgress]{ctx: t.Context()}
 	if err := NewAdmin(b).Verify(&ringdv1.VerifyRequest{List: true}, stream); err != nil {
 		t.Fatal(err)
@@ -213,7 +214,7 @@ func TestVerifyStream(t *testing.T) {
 func TestCheckTreesStream(t *testing.T) {
 	b := &repairing{}
 	for i := range 3 {
-		p := TreeProgress{PartitionsTotal: 3, PartitionsDone: i + 1, KeysChecked: 100 * (i + 1), EntriesWrong: 60 * (i + 1), SumsWrong: i}
+		p := reports.TreeProgress{PartitionsTotal: 3, PartitionsDone: i + 1, KeysChecked: 100 * (i + 1), EntriesWrong: 60 * (i + 1), SumsWrong: i}
 		for j := range 60 {
 			p.Wrong = append(p.Wrong, replica.Key{Type: "t", Bucket: "b", Key: fmt.Sprint(i, j)})
 		}
@@ -236,14 +237,14 @@ func TestCheckTreesStream(t *testing.T) {
 }
 
 func TestTransfersNamed(t *testing.T) {
-	b := &repairing{moving: Transfers{
-		Running: []Transfer{
+	b := &repairing{moving: reports.Transfers{
+		Running: []reports.Transfer{
 			{Kind: "hints", Partition: 3, Slot: 1, From: firstID, To: secondID, Done: 5, Total: 10, Bytes: 4000, Elapsed: 2 * time.Second},
 			{Kind: "verify"},
 		},
-		Hints:       HintTotals{Kept: 1, KeptBytes: 2, Stored: 3, Delivered: 4, Dropped: 5, Refused: 6},
-		AntiEntropy: AntiEntropyTotals{Sessions: 1, SessionsFailed: 2, ObjectsSent: 3, BytesSent: 4, BytesRead: 5, KeysDiffered: 6, Oldest: time.Minute},
-		Reaping:     ReapTotals{Reaped: 1, Kept: 2, Stuck: 3},
+		Hints:       reports.HintTotals{Kept: 1, KeptBytes: 2, Stored: 3, Delivered: 4, Dropped: 5, Refused: 6},
+		AntiEntropy: reports.AntiEntropyTotals{Sessions: 1, SessionsFailed: 2, ObjectsSent: 3, BytesSent: 4, BytesRead: 5, KeysDiffered: 6, Oldest: time.Minute},
+		Reaping:     reports.ReapTotals{Reaped: 1, Kept: 2, Stuck: 3},
 	}}
 	got, err := NewAdmin(b).Transfers(t.Context(), &ringdv1.TransfersRequest{})
 	if err != nil {
@@ -267,7 +268,7 @@ func TestTransfersNamed(t *testing.T) {
 }
 
 func TestRepairIncompleteStream(t *testing.T) {
-	b := &repairing{losses: []IncompleteProgress{
+	b := &repairing{losses: []reports.IncompleteProgress{
 		{PartitionsTotal: 3, Accepted: []ring.PartitionID{4}},
 		{PartitionsTotal: 3, Accepted: []ring.PartitionID{4}, Failed: []string{"partition 5: member " + firstID.String() + " can't be reached"}},
 		{PartitionsTotal: 3, Accepted: []ring.PartitionID{4}, Complete: []ring.PartitionID{6}},

@@ -15,6 +15,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/version"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
@@ -47,9 +48,9 @@ func wantWarnings(t *testing.T, got []string, want ...string) {
 func TestStatusFields(t *testing.T) {
 	a := newAgreed(t)
 	a.self = Self{ID: idOf("b"), StartCommitted: true, Uptime: time.Minute, Memory: Memory{UsedBytes: 110, LimitBytes: 100}}
-	a.self.IO = IO{Syncs: Way{"blocking", "tmpfs"}, Sockets: Way{Name: "raw"}, Transport: Way{Name: "direct"}}
+	a.self.IO = IO{Syncs: reports.Way{"blocking", "tmpfs"}, Sockets: reports.Way{Name: "raw"}, Transport: reports.Way{Name: "direct"}}
 	a.roles = map[ring.MemberID]string{idOf("a"): "leader", idOf("b"): "voter"}
-	a.disk, a.dead["d"] = Disk{FreeBytes: 3, ReserveBytes: 2, StoreBytes: 1}, true
+	a.disk, a.dead["d"] = reports.Disk{FreeBytes: 3, ReserveBytes: 2, StoreBytes: 1}, true
 	a.setMember("b", func(m *state.Member) { m.Gossip, m.HTTP, m.Zone, m.Weight, m.Starts = "h:2", "h:3", "z", 4, 6 })
 	a.setMember("d", func(m *state.Member) { m.Gone = true })
 	got := must(NewAdmin(a).Status(t.Context(), nil))
@@ -145,7 +146,7 @@ func TestInspect(t *testing.T) {
 	s := causal.Sibling{Value: []byte("abc"), ContentType: "c", Meta: []causal.Meta{{Key: "x", Value: "y"}}, Time: 1 << 40, Expiry: 7, Request: requestID}
 	o := objectOf(causal.Sibling{Tombstone: true, Request: requestID}, s)
 	for _, k := range []replica.Key{plainKey, partKey("counter"), partKey("flag")} {
-		a.copies = map[replica.Key][]Copy{k: {{Owner: idOf("c"), Err: errBusy}, {Owner: idOf("a"), Object: o, Bytes: 9}}}
+		a.copies = map[replica.Key][]reports.Copy{k: {{Owner: idOf("c"), Err: errBusy}, {Owner: idOf("a"), Object: o, Bytes: 9}}}
 		got := must(NewAdmin(a).Inspect(t.Context(), &ringdv1.InspectRequest{Key: keyTo(replica.Key{Type: k.Type, Bucket: "b", Key: "k"})}))
 		for _, c := range got.Copies {
 			c.Member = &ringdv1.Member{Name: c.Member.Name}
@@ -235,7 +236,7 @@ func TestBlockedPlan(t *testing.T) {
 
 // The last report of a salvage has every total. The operator decides by it whether the directory can be deleted.
 func TestSalvageStream(t *testing.T) {
-	b := &repairing{salvage: map[string][]SalvageProgress{"/old": {{}, {
+	b := &repairing{salvage: map[string][]reports.SalvageProgress{"/old": {{}, {
 		Member: secondID, Name: "two", PartitionsTotal: 1, PartitionsDone: 2, ObjectsRead: 3, BytesRead: 4, CopiesChanged: 5,
 		ObjectsHinted: 6, ObjectsLeft: 7, RecordsDamaged: 8, PartitionsLeft: []ring.PartitionID{9}, LastError: errors.New(firstID.String()),
 	}}}}
@@ -250,18 +251,18 @@ func TestSalvageStream(t *testing.T) {
 func TestLongCallsFail(t *testing.T) {
 	b, ctx := &repairing{failure: errInjected}, t.Context()
 	s, zero := NewAdmin(b), new(ring.PartitionID)
-	check := func(err error, scope RepairScope) {
+	check := func(err error, scope reports.RepairScope) {
 		t.Helper()
 		equal(t, "code", status.Code(err), codes.Unavailable)
 		equal(t, "scope", b.scope, scope)
 	}
-	check(s.Salvage(&ringdv1.SalvageRequest{}, &sent[ringdv1.SalvageProgress]{ctx: ctx}), RepairScope{})
-	check(s.Repair(&ringdv1.RepairRequest{}, &sent[ringdv1.RepairProgress]{ctx: ctx}), RepairScope{})
-	check(s.RepairIncomplete(&ringdv1.RepairIncompleteRequest{AcceptDataLoss: true}, &sent[ringdv1.RepairIncompleteProgress]{ctx: ctx}), RepairScope{})
-	check(s.CheckTrees(&ringdv1.CheckTreesRequest{Partition: new(uint32)}, &sent[ringdv1.CheckTreesProgress]{ctx: ctx}), RepairScope{Partition: zero})
+	check(s.Salvage(&ringdv1.SalvageRequest{}, &sent[ringdv1.SalvageProgress]{ctx: ctx}), reports.RepairScope{})
+	check(s.Repair(&ringdv1.RepairRequest{}, &sent[ringdv1.RepairProgress]{ctx: ctx}), reports.RepairScope{})
+	check(s.RepairIncomplete(&ringdv1.RepairIncompleteRequest{AcceptDataLoss: true}, &sent[ringdv1.RepairIncompleteProgress]{ctx: ctx}), reports.RepairScope{})
+	check(s.CheckTrees(&ringdv1.CheckTreesRequest{Partition: new(uint32)}, &sent[ringdv1.CheckTreesProgress]{ctx: ctx}), reports.RepairScope{Partition: zero})
 	for _, list := range []bool{false, true} {
 		r := &ringdv1.VerifyRequest{BucketType: new("t"), Partition: new(uint32), List: list}
-		check(s.Verify(r, &sent[ringdv1.VerifyProgress]{ctx: ctx}), RepairScope{BucketType: "t", Partition: zero})
+		check(s.Verify(r, &sent[ringdv1.VerifyProgress]{ctx: ctx}), reports.RepairScope{BucketType: "t", Partition: zero})
 		equal(t, "list", b.listed, list)
 	}
 }

@@ -6,10 +6,10 @@ import (
 
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -23,7 +23,7 @@ type Backend interface {
 	// asks the other members.
 	BucketType(ctx context.Context, name string) (replica.BucketType, error)
 	// Inspect returns each owner's copy of a key, without merging the copies.
-	Inspect(ctx context.Context, k replica.Key) ([]Copy, error)
+	Inspect(ctx context.Context, k replica.Key) ([]reports.Copy, error)
 
 	// Self describes this member.
 	Self() Self
@@ -62,20 +62,20 @@ type Backend interface {
 	//
 	// In this and the following methods, report() is called at the start, periodically while the work
 	// continues, and with the final totals. It is called by one goroutine at a time, and may block.
-	Repair(ctx context.Context, what RepairScope, report func(RepairProgress)) error
+	Repair(ctx context.Context, what reports.RepairScope, report func(reports.RepairProgress)) error
 	// Transfers returns this member's running transfers, and its totals since it started.
-	Transfers() Transfers
+	Transfers() reports.Transfers
 	// AwaitHints waits briefly for hinted handoff, and returns how many hints the member still keeps.
 	AwaitHints(ctx context.Context) (left int64, _ error)
 	// Verify compares the replicas of all owners, key by key. If the parameter list is true, it reports
 	// which keys differ. An unreachable owner is reported too, but Verify continues and returns no
 	// error.
-	Verify(ctx context.Context, what RepairScope, list bool, report func(VerifyProgress)) error
+	Verify(ctx context.Context, what reports.RepairScope, list bool, report func(reports.VerifyProgress)) error
 	// CheckTrees compares this member's Merkle trees with its data and corrects them. If p is not
 	// nil, it checks only that partition.
-	CheckTrees(ctx context.Context, p *ring.PartitionID, report func(TreeProgress)) error
+	CheckTrees(ctx context.Context, p *ring.PartitionID, report func(reports.TreeProgress)) error
 	// Disk describes the disk that holds this member's data.
-	Disk() Disk
+	Disk() reports.Disk
 	// Incomplete returns the partitions in which this member has lost data. The result may be slightly
 	// stale.
 	Incomplete() Incomplete
@@ -83,7 +83,7 @@ type Backend interface {
 	// their other owners. If those owners don't have all of the data either, this member accepts the
 	// loss and answers reads again. An owner that can't be asked is reported, but RepairIncomplete
 	// continues and returns no error.
-	RepairIncomplete(ctx context.Context, p *ring.PartitionID, report func(IncompleteProgress)) error
+	RepairIncomplete(ctx context.Context, p *ring.PartitionID, report func(reports.IncompleteProgress)) error
 
 	// Recover starts a new raft log at this member, after the cluster has lost its majority. See
 	// cluster.Node.Recover.
@@ -92,9 +92,9 @@ type Backend interface {
 	// everything in it to the present owners. What could not be merged is reported, but Salvage
 	// continues and returns no error. It writes no keys of strict (linearizable) bucket types: it
 	// only counts those that have a value in the directory but none in the cluster.
-	Salvage(ctx context.Context, directory string, report func(SalvageProgress)) error
+	Salvage(ctx context.Context, directory string, report func(reports.SalvageProgress)) error
 	// SalvageWithStrictKeys is Salvage, but also writes the strict keys that the cluster has no value for.
-	SalvageWithStrictKeys(ctx context.Context, directory string, report func(SalvageProgress)) error
+	SalvageWithStrictKeys(ctx context.Context, directory string, report func(reports.SalvageProgress)) error
 }
 
 // stateOf returns b's cluster state, or an error if it has none yet.
@@ -105,14 +105,6 @@ type stateSource struct{ Backend }
 
 // Waiting implements checks.StateSource.
 func (s stateSource) Waiting() string { return s.Self().Waiting }
-
-// Copy is one owner's copy of a key. If Err is set, the owner could not be asked.
-type Copy struct {
-	Owner  ring.MemberID
-	Object causal.Object
-	Bytes  int // encoded size of Object
-	Err    error
-}
 
 // Self is what a member reports about itself.
 type Self struct {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/admin/reports"
 )
 
 // States of a disk.
@@ -13,8 +14,8 @@ const (
 )
 
 // diskTo translates d for a client. It returns nil while nothing is known about the disk.
-func diskTo(d Disk) *ringdv1.Disk {
-	if d == (Disk{}) {
+func diskTo(d reports.Disk) *ringdv1.Disk {
+	if d == (reports.Disk{}) {
 		return nil
 	}
 	out := &ringdv1.Disk{

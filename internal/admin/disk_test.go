@@ -7,18 +7,19 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/admin/reports"
 )
 
 func TestDisk(t *testing.T) {
 	for _, c := range []struct {
-		disk  Disk
+		disk  reports.Disk
 		want  *ringdv1.Disk
 		warns []string
 	}{
-		{Disk{}, nil, nil},
-		{Disk{FreeBytes: 9 << 20, ReserveBytes: 1 << 20}, &ringdv1.Disk{FreeBytes: 9 << 20, ReserveBytes: 1 << 20, State: "ok"}, nil},
+		{reports.Disk{}, nil, nil},
+		{reports.Disk{FreeBytes: 9 << 20, ReserveBytes: 1 << 20}, &ringdv1.Disk{FreeBytes: 9 << 20, ReserveBytes: 1 << 20, State: "ok"}, nil},
 		{
-			Disk{FreeBytes: 1 << 20, ReserveBytes: 9 << 20, Full: true, FailedVnodes: 2},
+			reports.Disk{FreeBytes: 1 << 20, ReserveBytes: 9 << 20, Full: true, FailedVnodes: 2},
 			&ringdv1.Disk{FreeBytes: 1 << 20, ReserveBytes: 9 << 20, State: "full", VnodesFailed: 2},
 			[]string{"the disk of member one is full: 1 MiB are free", "2 vnodes of member one don't serve"},
 		},

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/admin/reports"
 	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -19,18 +20,6 @@ type Incomplete struct {
 	// Stuck lists, in ascending order, the partitions that can't be fully restored, because too few of
 	// their other owners have complete data.
 	Stuck []ring.PartitionID
-}
-
-// IncompleteProgress is the progress of Backend.RepairIncomplete since it began. Failed has only
-// what is new since the last report.
-type IncompleteProgress struct {
-	PartitionsTotal int
-	// Complete are the partitions that got all data back.
-	Complete []ring.PartitionID
-	// Accepted lists the partitions that serve reads again although some of their data may be lost.
-	Accepted []ring.PartitionID
-	// Failed says which partitions could not be repaired, and why.
-	Failed []string
 }
 
 func incompleteWarnings(name string, i Incomplete) []string {
@@ -87,7 +76,7 @@ func (s *Admin) RepairIncomplete(
 	defer cancel()
 	out := progressReporter[ringdv1.RepairIncompleteProgress]{send: stream.Send, cancel: cancel}
 	last := new(ringdv1.RepairIncompleteProgress)
-	err = s.backend.RepairIncomplete(ctx, partitionFrom(r.Partition), func(p IncompleteProgress) {
+	err = s.backend.RepairIncomplete(ctx, partitionFrom(r.Partition), func(p reports.IncompleteProgress) {
 		last = &ringdv1.RepairIncompleteProgress{
 			PartitionsTotal: uint64(p.PartitionsTotal),
 			Complete:        partitionsTo(p.Complete),

@@ -1,14 +1,13 @@
 package admin
 
-import ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+import (
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/admin/reports"
+)
 
 // IO describes the mechanisms that a member uses for disk and network I/O. A field is zero if the
 // member does no such I/O.
-type IO struct{ Syncs, Sockets, Transport Way }
-
-// Way names an I/O mechanism. Reason explains why the fastest mechanism is not used, and is empty
-// if it is.
-type Way struct{ Name, Reason string }
+type IO struct{ Syncs, Sockets, Transport reports.Way }
 
 // ioTo translates io for a client. It returns nil while nothing is known.
 func ioTo(io IO) *ringdv1.IO {
@@ -18,8 +17,8 @@ func ioTo(io IO) *ringdv1.IO {
 	return &ringdv1.IO{Syncs: wayTo(io.Syncs), Sockets: wayTo(io.Sockets), Transport: wayTo(io.Transport)}
 }
 
-func wayTo(w Way) *ringdv1.IO_Way {
-	if w == (Way{}) {
+func wayTo(w reports.Way) *ringdv1.IO_Way {
+	if w == (reports.Way{}) {
 		return nil
 	}
 	return &ringdv1.IO_Way{Name: w.Name, Reason: w.Reason}

@@ -14,6 +14,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -32,9 +33,9 @@ type plannedMember struct {
 
 	self       Self
 	roles      map[ring.MemberID]string
-	disk       Disk
+	disk       reports.Disk
 	incomplete Incomplete
-	copies     map[replica.Key][]Copy
+	copies     map[replica.Key][]reports.Copy
 }
 
 func idOf(name string) ring.MemberID { return ring.MemberID{15: name[0]} }
@@ -100,7 +101,7 @@ func (a *plannedMember) BucketType(_ context.Context, name string) (replica.Buck
 	return bucketTypeOf(a.state, name)
 }
 
-func (a *plannedMember) Inspect(_ context.Context, k replica.Key) ([]Copy, error) {
+func (a *plannedMember) Inspect(_ context.Context, k replica.Key) ([]reports.Copy, error) {
 	if a.copies[k] == nil {
 		return nil, errInjected
 	}
@@ -131,7 +132,7 @@ func (a *plannedMember) RebuildSources(context.Context, ring.MemberID) map[ring.
 func (a *plannedMember) Roles() map[ring.MemberID]string         { return a.roles }
 func (a *plannedMember) Behind() map[ring.MemberID]time.Duration { return a.behind }
 func (a *plannedMember) Self() Self                              { return a.self }
-func (a *plannedMember) Disk() Disk                              { return a.disk }
+func (a *plannedMember) Disk() reports.Disk                      { return a.disk }
 func (a *plannedMember) Incomplete() Incomplete                  { return a.incomplete }
 
 func (a *plannedMember) Plan() (*state.State, ring.Placement, error) {

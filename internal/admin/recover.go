@@ -4,40 +4,9 @@ import (
 	"context"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/admin/reports"
 	grpcfront "github.com/ringd/ringd/internal/front/grpc"
-	"github.com/ringd/ringd/ring"
 )
-
-// SalvageProgress is the progress of Backend.Salvage since it began.
-type SalvageProgress struct {
-	// Member and Name are the id and the name of the member whose data directory is read.
-	Member                          ring.MemberID
-	Name                            string
-	PartitionsTotal, PartitionsDone int
-	// ObjectsRead and BytesRead count the objects and the bytes of their encodings. A hint counts
-	// once for each replica slot.
-	ObjectsRead int
-	BytesRead   int64
-	// CopiesChanged counts the owners' copies that the salvaged objects have updated.
-	CopiesChanged int
-	// ObjectsHinted counts the objects stored as hints for unreachable owners. ObjectsLeft counts the
-	// objects that could be neither delivered to an owner nor stored as a hint, and the strict keys
-	// that could not be read or written.
-	ObjectsHinted, ObjectsLeft int
-	RecordsDamaged             int
-	// The next three fields count the strict (linearizable) keys that have an unexpired value in
-	// the salvaged directory:
-	//   - StrictKeysMissing: the cluster has no value, and the key was not restored.
-	//   - StrictKeysWritten: the cluster had no value, and the key was restored.
-	//   - StrictKeysDiffering: the cluster has a different value, and keeps it.
-	StrictKeysMissing, StrictKeysWritten, StrictKeysDiffering int
-	// PartitionsLeft lists the partitions that still have unsalvaged objects, or that could not be read
-	// completely.
-	PartitionsLeft []ring.PartitionID
-	// LastError is the most recent error that left an object unmerged or showed a corrupt record, or
-	// nil.
-	LastError error
-}
 
 // Recover implements ringdv1.AdminServer.
 func (s *Admin) Recover(ctx context.Context, r *ringdv1.RecoverRequest) (*ringdv1.RecoverResponse, error) {
@@ -74,7 +43,7 @@ func (s *Admin) Salvage(r *ringdv1.SalvageRequest, stream ringdv1.Admin_SalvageS
 	if r.StrictKeys {
 		salvage = s.backend.SalvageWithStrictKeys
 	}
-	err = salvage(ctx, r.Directory, func(p SalvageProgress) {
+	err = salvage(ctx, r.Directory, func(p reports.SalvageProgress) {
 		last = &ringdv1.SalvageProgress{
 			Member:              p.Name,
 			MemberId:            p.Member.String(),

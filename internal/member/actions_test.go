@@ -9,7 +9,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -106,7 +106,7 @@ func TestActions(t *testing.T) {
 		})
 		h := wait.Receive(t, "the read", held)
 		got := a.Transfers().Running[0]
-		expect.Equal(t, "transfer", got, admin.Transfer{Kind: "move", Partition: 3, Slot: 1, From: a.ID, To: read.To, Done: 4, Total: 5, Bytes: 6, Elapsed: got.Elapsed.Abs(), Limit: admin.LimitMembers})
+		expect.Equal(t, "transfer", got, reports.Transfer{Kind: "move", Partition: 3, Slot: 1, From: a.ID, To: read.To, Done: 4, Total: 5, Bytes: 6, Elapsed: got.Elapsed.Abs(), Limit: reports.LimitMembers})
 		h.Answer(replica.ReadAnswer{})
 		expect.Equal(t, "error", wait.Receive(t, "the end", done), nil)
 	})

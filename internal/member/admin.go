@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/ring"
 )
@@ -29,9 +30,9 @@ func (m *Member) Self() admin.Self {
 }
 
 // Disk implements admin.Backend.
-func (m *Member) Disk() admin.Disk {
+func (m *Member) Disk() reports.Disk {
 	if !m.serving.Load() || m.isGateway() {
-		return admin.Disk{}
+		return reports.Disk{}
 	}
 	return m.data.Disk()
 }

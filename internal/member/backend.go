@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/feature/txn/strict"
 	"github.com/ringd/ringd/internal/member/coordinator"
@@ -212,7 +213,7 @@ func (m *Member) Scan(
 }
 
 // Inspect implements admin.Backend.
-func (m *Member) Inspect(ctx context.Context, k replica.Key) ([]admin.Copy, error) {
+func (m *Member) Inspect(ctx context.Context, k replica.Key) ([]reports.Copy, error) {
 	c, leave, err := m.enter()
 	if err != nil {
 		return nil, err

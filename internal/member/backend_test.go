@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/internal/testing/membertest"
@@ -98,7 +99,7 @@ func TestRequests(t *testing.T) {
 			"get": expect.ErrOf(m.Get(ctx, replica.Get{Key: k})), "write": expect.ErrOf(m.Write(ctx, deletion())), "send": m.SendThen(t.Context(), deletion(), func() {}),
 			"list": expect.ErrOf(m.List(ctx, 5, list, membertest.AllOwners)), "parts": expect.ErrOf(m.Parts(ctx, parts, membertest.AllOwners)),
 			"inspect": expect.ErrOf(m.Inspect(ctx, k)), "type": expect.ErrOf(m.BucketType(ctx, k.Type)), "recover": expect.ErrOf(m.Recover(ctx, false)),
-			"repair": m.Repair(ctx, admin.RepairScope{}, nil), "verify": m.Verify(ctx, admin.RepairScope{}, false, nil),
+			"repair": m.Repair(ctx, reports.RepairScope{}, nil), "verify": m.Verify(ctx, reports.RepairScope{}, false, nil),
 			"trees": m.CheckTrees(ctx, nil, nil), "incomplete": m.RepairIncomplete(ctx, nil, nil), "salvage": m.Salvage(ctx, t.TempDir(), nil),
 		} {
 			expect.Equal(t, what, err, error(member.ErrNotServing))
@@ -113,7 +114,7 @@ func TestRequests(t *testing.T) {
 func TestStatusOfAStartingMember(t *testing.T) {
 	m := new(member.Member)
 	expect.Equal(t, "state", m.State(), nil)
-	expect.Equal(t, "disk", m.Disk(), admin.Disk{})
-	expect.Equal(t, "transfers", m.Transfers(), admin.Transfers{})
+	expect.Equal(t, "disk", m.Disk(), reports.Disk{})
+	expect.Equal(t, "transfers", m.Transfers(), reports.Transfers{})
 	expect.Equal(t, "incomplete", m.Incomplete(), admin.Incomplete{})
 }

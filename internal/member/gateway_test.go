@@ -8,6 +8,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/internal/testing/membertest"
@@ -62,12 +63,12 @@ func TestGatewayIsAsked(t *testing.T) {
 	})
 	membertest.Put(t, front, k, "v")
 	expect.Equal(t, "values", membertest.Values(t, front, k), []string{"v"})
-	expect.Equal(t, "disk", front.Disk(), admin.Disk{})
-	expect.Equal(t, "hints", front.Transfers().Hints, admin.HintTotals{})
+	expect.Equal(t, "disk", front.Disk(), reports.Disk{})
+	expect.Equal(t, "hints", front.Transfers().Hints, reports.HintTotals{})
 	expect.Equal(t, "partitions that lost data", front.Incomplete().Mending, 0)
 	expect.FailsWith(t, "salvage", front.Salvage(t.Context(), t.TempDir(), nil), replica.KindPrecondition)
-	expect.NoError(t, front.CheckTrees(t.Context(), nil, func(p admin.TreeProgress) { expect.Equal(t, "trees", p.PartitionsTotal, 0) }))
-	expect.NoError(t, front.RepairIncomplete(t.Context(), nil, func(p admin.IncompleteProgress) { expect.Equal(t, "losses", p.PartitionsTotal, 0) }))
+	expect.NoError(t, front.CheckTrees(t.Context(), nil, func(p reports.TreeProgress) { expect.Equal(t, "trees", p.PartitionsTotal, 0) }))
+	expect.NoError(t, front.RepairIncomplete(t.Context(), nil, func(p reports.IncompleteProgress) { expect.Equal(t, "losses", p.PartitionsTotal, 0) }))
 	probed := false
 	front.Coordinator.ProbeQueues(func() { probed = true })
 	expect.Equal(t, "the probe of the lag has ended", probed, true)

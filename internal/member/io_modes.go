@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/rawsock"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/ring"
@@ -22,17 +23,17 @@ func (m *Member) ioModes() admin.IO {
 	return modes
 }
 
-func socketMode() admin.Way {
+func socketMode() reports.Way {
 	if !rawsock.Supported {
-		return admin.Way{Name: "ordinary", Reason: "raw system calls need Linux"}
+		return reports.Way{Name: "ordinary", Reason: "raw system calls need Linux"}
 	}
-	return admin.Way{Name: "raw"}
+	return reports.Way{Name: "raw"}
 }
 
 // transportMode reports whether client requests reach the connected members over direct connections
 // or over gRPC.
-func transportMode(links []peer.Stats, nameOf func(ring.MemberID) string) admin.Way {
-	var mode admin.Way
+func transportMode(links []peer.Stats, nameOf func(ring.MemberID) string) reports.Way {
+	var mode reports.Way
 	var indirect []string
 	for _, l := range links {
 		switch {
@@ -47,5 +48,5 @@ func transportMode(links []peer.Stats, nameOf func(ring.MemberID) string) admin.
 		return mode
 	}
 	slices.Sort(indirect)
-	return admin.Way{Name: "grpc", Reason: "no direct connection to " + strings.Join(indirect, ", ")}
+	return reports.Way{Name: "grpc", Reason: "no direct connection to " + strings.Join(indirect, ", ")}
 }

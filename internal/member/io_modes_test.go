@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/testing/expect"
@@ -42,15 +42,15 @@ func TestStatusTellsTheWays(t *testing.T) {
 			return &grpcOnlyConn{Conn: conn}, nil
 		}
 	})
-	expect.Equal(t, "syncs", m.Self().IO.Syncs, admin.Way{Name: "blocking", Reason: "the configuration asks for it"})
-	expect.Equal(t, "transport without other members", m.Self().IO.Transport, admin.Way{})
+	expect.Equal(t, "syncs", m.Self().IO.Syncs, reports.Way{Name: "blocking", Reason: "the configuration asks for it"})
+	expect.Equal(t, "transport without other members", m.Self().IO.Transport, reports.Way{})
 	for _, c := range []struct {
 		name     string
 		hasProxy bool
-		want     admin.Way
+		want     reports.Way
 	}{
-		{"b", false, admin.Way{Name: "direct"}},
-		{"c", true, admin.Way{Name: "grpc", Reason: "no direct connection to c"}},
+		{"b", false, reports.Way{Name: "direct"}},
+		{"c", true, reports.Way{Name: "grpc", Reason: "no direct connection to c"}},
 	} {
 		hasProxy.Store(c.hasProxy)
 		membertest.StartWith(t, c.name, func(*member.Config) {}, m.Endpoints().GRPC)

@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/member/pods"
 	"github.com/ringd/ringd/internal/testing/expect"
@@ -121,8 +122,8 @@ func TestPodsComeAndGo(t *testing.T) {
 		return err == nil && strings.Contains(h.GetSummary(), "data_set_aside (ringd-4)")
 	})
 	former := datadir.FormerDirs(started[4].Config.DataDir)[0].Path
-	expect.NoError(t, pods.DeleteIfSalvaged(started[4].Config.DataDir, former, admin.SalvageProgress{StrictKeysDiffering: 1})) // keeps it for the next line
-	expect.NoError(t, started[4].Salvage(t.Context(), former, func(admin.SalvageProgress) {}))
+	expect.NoError(t, pods.DeleteIfSalvaged(started[4].Config.DataDir, former, reports.SalvageProgress{StrictKeysDiffering: 1})) // keeps it for the next line
+	expect.NoError(t, started[4].Salvage(t.Context(), former, func(reports.SalvageProgress) {}))
 	expect.Equal(t, "directories after the salvage", len(datadir.FormerDirs(started[4].Config.DataDir)), 0)
 	expect.Equal(t, "the value", strings.Join(membertest.Values(t, started[4], membertest.Key("k")), ","), "v")
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/member/pods"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -24,13 +25,13 @@ func (m *Member) withMaintenance(ctx context.Context, do func(context.Context) e
 }
 
 // Repair implements admin.Backend.
-func (m *Member) Repair(ctx context.Context, what admin.RepairScope, report func(admin.RepairProgress)) error {
+func (m *Member) Repair(ctx context.Context, what reports.RepairScope, report func(reports.RepairProgress)) error {
 	return m.withMaintenance(ctx, func(ctx context.Context) error { return m.maintenance.Repair(ctx, what, report) })
 }
 
 // Verify implements admin.Backend.
 func (m *Member) Verify(
-	ctx context.Context, what admin.RepairScope, list bool, report func(admin.VerifyProgress),
+	ctx context.Context, what reports.RepairScope, list bool, report func(reports.VerifyProgress),
 ) error {
 	return m.withMaintenance(ctx, func(ctx context.Context) error {
 		return m.maintenance.Verify(ctx, what, list, report)
@@ -38,13 +39,13 @@ func (m *Member) Verify(
 }
 
 // CheckTrees implements admin.Backend.
-func (m *Member) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(admin.TreeProgress)) error {
+func (m *Member) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(reports.TreeProgress)) error {
 	return m.withMaintenance(ctx, func(ctx context.Context) error { return m.maintenance.CheckTrees(ctx, p, report) })
 }
 
 // RepairIncomplete implements admin.Backend.
 func (m *Member) RepairIncomplete(
-	ctx context.Context, p *ring.PartitionID, report func(admin.IncompleteProgress),
+	ctx context.Context, p *ring.PartitionID, report func(reports.IncompleteProgress),
 ) error {
 	return m.withMaintenance(ctx, func(ctx context.Context) error {
 		return m.maintenance.RepairIncomplete(ctx, p, report)
@@ -57,27 +58,27 @@ func (m *Member) DropBucket(ctx context.Context, p ring.PartitionID, bucket repl
 }
 
 // Salvage implements admin.Backend.
-func (m *Member) Salvage(ctx context.Context, directory string, report func(admin.SalvageProgress)) error {
+func (m *Member) Salvage(ctx context.Context, directory string, report func(reports.SalvageProgress)) error {
 	return m.salvage(ctx, directory, false, report)
 }
 
 // SalvageWithStrictKeys implements admin.Backend.
 func (m *Member) SalvageWithStrictKeys(
-	ctx context.Context, directory string, report func(admin.SalvageProgress),
+	ctx context.Context, directory string, report func(reports.SalvageProgress),
 ) error {
 	return m.salvage(ctx, directory, true, report)
 }
 
 func (m *Member) salvage(
-	ctx context.Context, directory string, writesStrictKeys bool, report func(admin.SalvageProgress),
+	ctx context.Context, directory string, writesStrictKeys bool, report func(reports.SalvageProgress),
 ) error {
 	if m.isGateway() {
 		return replica.Errorf(replica.KindPrecondition, "member %s is a gateway, and stores no data: run the salvage at a storage member",
 			m.config.Name)
 	}
 	return m.withMaintenance(ctx, func(ctx context.Context) error {
-		var last admin.SalvageProgress
-		record := func(p admin.SalvageProgress) {
+		var last reports.SalvageProgress
+		record := func(p reports.SalvageProgress) {
 			last = p
 			report(p)
 		}
@@ -89,9 +90,9 @@ func (m *Member) salvage(
 }
 
 // Transfers implements admin.Backend.
-func (m *Member) Transfers() admin.Transfers {
+func (m *Member) Transfers() reports.Transfers {
 	if !m.serving.Load() {
-		return admin.Transfers{}
+		return reports.Transfers{}
 	}
 	return m.maintenance.Transfers()
 }

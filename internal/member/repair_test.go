@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -34,28 +34,28 @@ func TestRepairRequests(t *testing.T) {
 		membertest.StoreAt(t, a, k)
 	}
 	membertest.Put(t, a, membertest.Key("same"), "v")
-	repair := func(scope admin.RepairScope) (last admin.RepairProgress) {
-		expect.NoError(t, a.Repair(ctx, scope, func(p admin.RepairProgress) { last = p }))
+	repair := func(scope reports.RepairScope) (last reports.RepairProgress) {
+		expect.NoError(t, a.Repair(ctx, scope, func(p reports.RepairProgress) { last = p }))
 		return last
 	}
 
 	t.Run("wrong scopes", func(t *testing.T) {
 		beyond := new(ring.PartitionID(8))
-		for kind, scope := range map[replica.Kind]admin.RepairScope{replica.KindInvalid: {Partition: beyond}, replica.KindNotFound: {BucketType: "none"}} {
-			expect.FailsWith(t, "repair", a.Repair(ctx, scope, func(admin.RepairProgress) {}), kind)
-			expect.FailsWith(t, "verify", a.Verify(ctx, scope, false, func(admin.VerifyProgress) {}), kind)
+		for kind, scope := range map[replica.Kind]reports.RepairScope{replica.KindInvalid: {Partition: beyond}, replica.KindNotFound: {BucketType: "none"}} {
+			expect.FailsWith(t, "repair", a.Repair(ctx, scope, func(reports.RepairProgress) {}), kind)
+			expect.FailsWith(t, "verify", a.Verify(ctx, scope, false, func(reports.VerifyProgress) {}), kind)
 		}
-		expect.FailsWith(t, "trees", a.CheckTrees(ctx, beyond, func(admin.TreeProgress) {}), replica.KindInvalid)
+		expect.FailsWith(t, "trees", a.CheckTrees(ctx, beyond, func(reports.TreeProgress) {}), replica.KindInvalid)
 	})
 	t.Run("a cancelled request fails", func(t *testing.T) {
-		expect.FailsWith(t, "repair", a.Repair(membertest.Cancelled(), admin.RepairScope{}, func(admin.RepairProgress) {}), replica.KindUnavailable)
-		expect.FailsWith(t, "verify", a.Verify(membertest.Cancelled(), admin.RepairScope{}, false, func(admin.VerifyProgress) {}), replica.KindUnavailable)
-		expect.FailsWith(t, "trees", a.CheckTrees(membertest.Cancelled(), nil, func(admin.TreeProgress) {}), replica.KindUnavailable)
-		expect.FailsWith(t, "incomplete", a.RepairIncomplete(membertest.Cancelled(), nil, func(admin.IncompleteProgress) {}), replica.KindUnavailable)
+		expect.FailsWith(t, "repair", a.Repair(membertest.Cancelled(), reports.RepairScope{}, func(reports.RepairProgress) {}), replica.KindUnavailable)
+		expect.FailsWith(t, "verify", a.Verify(membertest.Cancelled(), reports.RepairScope{}, false, func(reports.VerifyProgress) {}), replica.KindUnavailable)
+		expect.FailsWith(t, "trees", a.CheckTrees(membertest.Cancelled(), nil, func(reports.TreeProgress) {}), replica.KindUnavailable)
+		expect.FailsWith(t, "incomplete", a.RepairIncomplete(membertest.Cancelled(), nil, func(reports.IncompleteProgress) {}), replica.KindUnavailable)
 	})
 	t.Run("verify", func(t *testing.T) {
-		expect.Equal(t, "everything", membertest.Verify(t, a, admin.RepairScope{}, false), admin.VerifyProgress{PartitionsTotal: 8, PartitionsDone: 8, KeysCompared: 5, KeysDiffer: 4})
-		found := membertest.Verify(t, b, admin.RepairScope{BucketType: "other"}, true).Differences
+		expect.Equal(t, "everything", membertest.Verify(t, a, reports.RepairScope{}, false), reports.VerifyProgress{PartitionsTotal: 8, PartitionsDone: 8, KeysCompared: 5, KeysDiffer: 4})
+		found := membertest.Verify(t, b, reports.RepairScope{BucketType: "other"}, true).Differences
 		expect.Equal(t, "differences", len(found), 2)
 		for _, d := range found {
 			if d.Key.Type != "other" || d.Partition != a.State().Partition(d.Key) || d.Copies[0].Owner != a.ID || !d.Copies[0].Object.Live() || d.Copies[1].Object.Live() {
@@ -65,22 +65,22 @@ func TestRepairRequests(t *testing.T) {
 	})
 	t.Run("repair", func(t *testing.T) {
 		membertest.Refuse[replica.BeginExchange](t, c.Filters[b], replica.KindStorage, 1)
-		failed := repair(admin.RepairScope{Partition: &p})
+		failed := repair(reports.RepairScope{Partition: &p})
 		expect.Equal(t, "sessions", []int{failed.SessionsTotal, failed.SessionsDone, failed.SessionsFailed}, []int{1, 0, 1})
 		expect.Says(t, failed.LastError, "refused by the test")
 
 		membertest.Refuse[replica.BeginExchange](t, c.Filters[b], replica.KindOverloaded, 1) // a busy vnode is asked again
-		one := repair(admin.RepairScope{Partition: &p, BucketType: "other"})
+		one := repair(reports.RepairScope{Partition: &p, BucketType: "other"})
 		for i, k := range keys {
 			expect.Equal(t, fmt.Sprint("repaired ", k), membertest.Holds(b, k), i == 0)
 		}
-		all := repair(admin.RepairScope{})
-		expect.Equal(t, "progress", all, admin.RepairProgress{
+		all := repair(reports.RepairScope{})
+		expect.Equal(t, "progress", all, reports.RepairProgress{
 			SessionsTotal: len(pairs), SessionsDone: len(pairs), KeysDiffered: 3, ObjectsSent: 3,
 			BytesSent: max(all.BytesSent, 1), BytesRead: max(all.BytesRead, 1),
 		})
 		totals := a.Transfers().AntiEntropy
-		expect.Equal(t, "totals", totals, admin.AntiEntropyTotals{
+		expect.Equal(t, "totals", totals, reports.AntiEntropyTotals{
 			Sessions: int64(len(pairs) + 1), SessionsFailed: 1, ObjectsSent: 4, KeysDiffered: 4,
 			BytesSent: one.BytesSent + all.BytesSent, BytesRead: max(totals.BytesRead, one.BytesRead+all.BytesRead), Oldest: totals.Oldest,
 		})
@@ -88,7 +88,7 @@ func TestRepairRequests(t *testing.T) {
 	t.Run("verify with an owner that fails once", func(t *testing.T) {
 		c.Set(t, func(s *state.Settings) { s.TransferConcurrency = 1 })
 		membertest.Refuse[replica.ScanHeads](t, c.Filters[b], replica.KindStorage, 1)
-		expect.Equal(t, "failures", len(membertest.Verify(t, a, admin.RepairScope{}, false).Unreachable), 1)
+		expect.Equal(t, "failures", len(membertest.Verify(t, a, reports.RepairScope{}, false).Unreachable), 1)
 	})
 	t.Run("trees", func(t *testing.T) {
 		unindexed := []replica.Key{membertest.KeyIn(a, "default", p), membertest.KeyIn(a, "default", q)}
@@ -98,16 +98,16 @@ func TestRepairRequests(t *testing.T) {
 		membertest.SetRecord(t, b.Store.Engine(), membertest.DataKey(p, unindexed[0]), deletion)
 		membertest.SetRecord(t, b.Store.Engine(), membertest.DataKey(q, unindexed[1]), deletion)
 		membertest.SetRecord(t, b.Store.Engine(), membertest.DataKey(q, membertest.KeyIn(a, "default", q)), membertest.Object(1))
-		var sum admin.TreeProgress
-		expect.NoError(t, b.CheckTrees(ctx, nil, func(p admin.TreeProgress) {
+		var sum reports.TreeProgress
+		expect.NoError(t, b.CheckTrees(ctx, nil, func(p reports.TreeProgress) {
 			p.Wrong = append(sum.Wrong, p.Wrong...)
 			sum = p
 		}))
-		expect.Equal(t, "progress", sum, admin.TreeProgress{PartitionsTotal: 8, PartitionsDone: 8, KeysChecked: 8, EntriesWrong: 2, SumsWrong: 1, Wrong: unindexed})
+		expect.Equal(t, "progress", sum, reports.TreeProgress{PartitionsTotal: 8, PartitionsDone: 8, KeysChecked: 8, EntriesWrong: 2, SumsWrong: 1, Wrong: unindexed})
 	})
 	t.Run("Close ends a request", func(t *testing.T) {
 		held := membertest.Hold[replica.BeginExchange](t, c.Filters[b])
-		result := wait.Async(func() error { return a.Repair(ctx, admin.RepairScope{}, func(admin.RepairProgress) {}) })
+		result := wait.Async(func() error { return a.Repair(ctx, reports.RepairScope{}, func(reports.RepairProgress) {}) })
 		wait.Receive(t, "a comparison", held)
 		membertest.Stop(t, a)
 		expect.FailsWith(t, "repair", wait.Receive(t, "the end", result), replica.KindUnavailable)
@@ -122,11 +122,11 @@ func TestRepairOfCopies(t *testing.T) {
 	b := membertest.Start(t, "b", a.Endpoints().GRPC)
 	c.Create(t, replica.NewBucketTypeEverywhere("all", 1))
 	membertest.Connect(t, a, b)
-	k, scope := membertest.KeyIn(a, "all", 7), admin.RepairScope{Partition: new(ring.PartitionID(7))}
-	expect.NoError(t, a.Repair(t.Context(), scope, func(admin.RepairProgress) {}))
+	k, scope := membertest.KeyIn(a, "all", 7), reports.RepairScope{Partition: new(ring.PartitionID(7))}
+	expect.NoError(t, a.Repair(t.Context(), scope, func(reports.RepairProgress) {}))
 	membertest.StoreAt(t, a, k)
 	expect.Equal(t, "keys that differ", membertest.Verify(t, a, scope, false).KeysDiffer, 1)
-	expect.NoError(t, a.Repair(t.Context(), scope, func(admin.RepairProgress) {}))
+	expect.NoError(t, a.Repair(t.Context(), scope, func(reports.RepairProgress) {}))
 	expect.Equal(t, "the copy has the key", membertest.Holds(b, k), true)
 }
 
@@ -140,8 +140,8 @@ func TestAcceptingALoss(t *testing.T) {
 		expect.NoError(t, os.RemoveAll(m.Path("store")))
 		m.Config.StartWithin = 0
 	}
-	accept := func(m *membertest.Member, p ring.PartitionID) (last admin.IncompleteProgress) {
-		expect.NoError(t, m.RepairIncomplete(t.Context(), &p, func(p admin.IncompleteProgress) { last = p }))
+	accept := func(m *membertest.Member, p ring.PartitionID) (last reports.IncompleteProgress) {
+		expect.NoError(t, m.RepairIncomplete(t.Context(), &p, func(p reports.IncompleteProgress) { last = p }))
 		return last
 	}
 	refuses := func(m *membertest.Member, words string) {
@@ -164,10 +164,10 @@ func TestAcceptingALoss(t *testing.T) {
 	b.Serving().Store(false)
 	refuses(a, "stopping")
 	b.Serving().Store(true)
-	expect.Equal(t, "progress", accept(a, 3), admin.IncompleteProgress{PartitionsTotal: 1, Accepted: []ring.PartitionID{3}})
+	expect.Equal(t, "progress", accept(a, 3), reports.IncompleteProgress{PartitionsTotal: 1, Accepted: []ring.PartitionID{3}})
 	expect.NoError(t, membertest.FailureOf(membertest.Ask(t, a, a, 3, replica.Read{Key: membertest.Key("k")})))
 	expect.FailsWith(t, "another partition", membertest.FailureOf(membertest.Ask(t, a, a, 4, replica.Read{Key: membertest.Key("k")})), replica.KindUnavailable)
-	expect.Equal(t, "a second request", accept(a, 3), admin.IncompleteProgress{})
+	expect.Equal(t, "a second request", accept(a, 3), reports.IncompleteProgress{})
 	p := accept(b, 3) // b now has a complete source, and needs to accept nothing
 	expect.Equal(t, "complete partitions", len(p.Complete), p.PartitionsTotal)
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/connlimit"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/internal/testing/expect"
@@ -63,7 +63,7 @@ func TestStartAppliesTheConfig(t *testing.T) {
 	expect.Equal(t, "gossip key", string(passed.FieldByName("GossipKey").Bytes()), "0123456789abcdef")
 	expect.Equal(t, "bootstrap wait", time.Duration(passed.FieldByName("BootstrapWait").Int()), time.Hour)
 	expect.Equal(t, "partitions", m.State().Ring.Partitions(), 16)
-	expect.Equal(t, "repair before the first commit", m.Repair(t.Context(), admin.RepairScope{}, func(admin.RepairProgress) {}), m.State().CheckOwners())
+	expect.Equal(t, "repair before the first commit", m.Repair(t.Context(), reports.RepairScope{}, func(reports.RepairProgress) {}), m.State().CheckOwners())
 
 	for _, want := range []codes.Code{codes.OK, codes.ResourceExhausted} {
 		conn, err := grpc.NewClient("passthrough:///"+at.GRPC, grpc.WithTransportCredentials(insecure.NewCredentials()))

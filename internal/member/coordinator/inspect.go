@@ -6,18 +6,18 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 )
 
 // Inspect reads a key from each owner, without merging the answers.
-func (c *Coordinator) Inspect(ctx context.Context, k replica.Key) ([]admin.Copy, error) {
+func (c *Coordinator) Inspect(ctx context.Context, k replica.Key) ([]reports.Copy, error) {
 	v, err := c.view(ctx, k, replica.Options{})
 	if err != nil {
 		return nil, err
 	}
-	copies := make([]admin.Copy, len(v.Owners))
+	copies := make([]reports.Copy, len(v.Owners))
 	var asked sync.WaitGroup
 	for i, o := range v.Owners {
 		copies[i].Owner = o.ID

@@ -14,7 +14,7 @@ import (
 	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff/upkeep"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/base/yield"
@@ -206,7 +206,7 @@ func (d *Store) Follow(clusterState *state.State) {
 // Disk returns the state of the disk, and the size of the store. The size excludes space
 // preallocated for write-ahead logs, because plans and alarms use it to estimate how much data
 // there is to move or compact.
-func (d *Store) Disk() admin.Disk {
+func (d *Store) Disk() reports.Disk {
 	s := d.disk.state()
 	m := d.storeMetrics.Load()
 	s.StoreBytes = int64(m.DiskBytes - m.LogRoomBytes)
@@ -226,11 +226,11 @@ func (d *Store) Read() *reading.Storage {
 }
 
 // Syncs returns how the store syncs its write-ahead log.
-func (d *Store) Syncs() admin.Way {
+func (d *Store) Syncs() reports.Way {
 	if why, block := d.engine.SyncsBlock(); block {
-		return admin.Way{Name: "blocking", Reason: why}
+		return reports.Way{Name: "blocking", Reason: why}
 	}
-	return admin.Way{Name: "asynchronous"}
+	return reports.Way{Name: "asynchronous"}
 }
 
 // stopFlushTimeout is how long a stop waits for a flush that keeps failing. A flush takes about a second.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
@@ -186,10 +186,10 @@ func (d *diskMonitor) setFailed(p ring.PartitionID, hasFailed bool) {
 }
 
 // state returns the current state of the disk.
-func (d *diskMonitor) state() admin.Disk {
+func (d *diskMonitor) state() reports.Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return admin.Disk{
+	return reports.Disk{
 		FreeBytes:    d.mu.free,
 		ReserveBytes: d.mu.reserve,
 		Full:         d.mu.level != vnode.RoomEnough,

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/vnode"
 )
 
@@ -20,7 +20,7 @@ func TestRoomLevels(t *testing.T) {
 		level, changed := d.recordFree(step.free, 800)
 		equal(t, fmt.Sprint("level at ", step.free), level, step.want)
 		equal(t, "changed", changed, level != before)
-		equal(t, "state", d.state(), admin.Disk{FreeBytes: step.free, ReserveBytes: 800, Full: level != enough})
+		equal(t, "state", d.state(), reports.Disk{FreeBytes: step.free, ReserveBytes: 800, Full: level != enough})
 		before = level
 	}
 	d.watch(cancelled(), func() int64 { return 0 }, func(vnode.RoomLevel) { t.Error("the level changed although the free space is unknown") })

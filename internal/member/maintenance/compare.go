@@ -10,7 +10,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -29,7 +29,7 @@ const (
 
 // inScope returns the partitions that a request covers. It returns an error if the request names a
 // partition or a bucket type that does not exist.
-func inScope(clusterState *state.State, what admin.RepairScope) ([]ring.PartitionID, error) {
+func inScope(clusterState *state.State, what reports.RepairScope) ([]ring.PartitionID, error) {
 	if what.BucketType != "" {
 		if _, ok := clusterState.BucketType(what.BucketType); !ok {
 			return nil, replica.NoBucketType(what.BucketType)
@@ -57,7 +57,7 @@ func allPartitions(clusterState *state.State) []ring.PartitionID {
 }
 
 // Repair compares this member's partitions with the other members that hold them, and repairs the differences.
-func (mr *Runner) Repair(ctx context.Context, what admin.RepairScope, report func(admin.RepairProgress)) error {
+func (mr *Runner) Repair(ctx context.Context, what reports.RepairScope, report func(reports.RepairProgress)) error {
 	clusterState := mr.node.State()
 	partitions, err := inScope(clusterState, what)
 	if err != nil {
@@ -74,7 +74,7 @@ func (mr *Runner) Repair(ctx context.Context, what admin.RepairScope, report fun
 		}
 	}
 	var mu sync.Mutex
-	progress := admin.RepairProgress{SessionsTotal: len(pairs)}
+	progress := reports.RepairProgress{SessionsTotal: len(pairs)}
 	report(progress)
 	forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, pairs, func(pair handoff.Pair) {
 		c := mr.compareWithRetries(ctx, pair, what.BucketType)
@@ -129,7 +129,7 @@ func cancellationError(ctx context.Context) error {
 // Verify compares the replicas of each key, and changes nothing. If the parameter list is true, the
 // reports name the keys that differ.
 func (mr *Runner) Verify(
-	ctx context.Context, what admin.RepairScope, list bool, report func(admin.VerifyProgress),
+	ctx context.Context, what reports.RepairScope, list bool, report func(reports.VerifyProgress),
 ) error {
 	clusterState := mr.node.State()
 	partitions, err := inScope(clusterState, what)
@@ -142,7 +142,7 @@ func (mr *Runner) Verify(
 		most = differencesMax
 	}
 	var mu sync.Mutex
-	progress := admin.VerifyProgress{PartitionsTotal: len(partitions)}
+	progress := reports.VerifyProgress{PartitionsTotal: len(partitions)}
 	forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) {
 		var copies []ring.MemberID
 		if everywhere {
@@ -175,12 +175,12 @@ func (mr *Runner) Verify(
 	return cancellationError(ctx)
 }
 
-func differences(p ring.PartitionID, found []handoff.Difference) []admin.Difference {
-	var out []admin.Difference
+func differences(p ring.PartitionID, found []handoff.Difference) []reports.Difference {
+	var out []reports.Difference
 	for _, d := range found {
-		difference := admin.Difference{Key: d.Key, Partition: p}
+		difference := reports.Difference{Key: d.Key, Partition: p}
 		for _, c := range d.Copies {
-			difference.Copies = append(difference.Copies, admin.DifferenceCopy{
+			difference.Copies = append(difference.Copies, reports.DifferenceCopy{
 				Owner:   c.Owner,
 				Corrupt: c.Bad,
 				Object:  c.Object,
@@ -193,9 +193,9 @@ func differences(p ring.PartitionID, found []handoff.Difference) []admin.Differe
 
 // CheckTrees checks the Merkle trees of this member's vnode of p against its records. If p is nil,
 // it checks all vnodes.
-func (mr *Runner) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(admin.TreeProgress)) error {
+func (mr *Runner) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(reports.TreeProgress)) error {
 	clusterState := mr.node.State()
-	partitions, err := inScope(clusterState, admin.RepairScope{Partition: p})
+	partitions, err := inScope(clusterState, reports.RepairScope{Partition: p})
 	if err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (mr *Runner) CheckTrees(ctx context.Context, p *ring.PartitionID, report fu
 		}
 	}
 	var mu sync.Mutex
-	progress := admin.TreeProgress{PartitionsTotal: len(own)}
+	progress := reports.TreeProgress{PartitionsTotal: len(own)}
 	report(progress)
 	forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, own, func(p ring.PartitionID) {
 		check, err := mr.checkTree(ctx, p)

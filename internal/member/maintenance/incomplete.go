@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -36,10 +36,10 @@ func (mr *Runner) askAboutLoss(ctx context.Context, p ring.PartitionID, m replic
 // RepairIncomplete makes this member's vnode of p answer reads again after a loss of data, even if
 // the other owners can't restore all of it. If p is nil, it does so for all vnodes.
 func (mr *Runner) RepairIncomplete(
-	ctx context.Context, p *ring.PartitionID, report func(admin.IncompleteProgress),
+	ctx context.Context, p *ring.PartitionID, report func(reports.IncompleteProgress),
 ) error {
 	clusterState := mr.node.State()
-	partitions, err := inScope(clusterState, admin.RepairScope{Partition: p})
+	partitions, err := inScope(clusterState, reports.RepairScope{Partition: p})
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (mr *Runner) RepairIncomplete(
 	}
 	recordLoss := sync.OnceValue(func() error { return mr.recordLoss(ctx) })
 	var mu sync.Mutex
-	progress := admin.IncompleteProgress{PartitionsTotal: len(lacking)}
+	progress := reports.IncompleteProgress{PartitionsTotal: len(lacking)}
 	report(progress)
 	forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, lacking, func(p ring.PartitionID) {
 		accepted, err := mr.acceptLoss(ctx, clusterState, p, recordLoss)

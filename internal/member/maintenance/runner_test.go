@@ -11,7 +11,7 @@ import (
 
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/member/data"
@@ -92,7 +92,7 @@ func TestCancelledRequestsDontWaitForTheMachine(t *testing.T) {
 
 func TestSalvageReportsADiskError(t *testing.T) {
 	old := &faultyStore{Engine: openStoreIn(t, t.TempDir()), err: errDisk}
-	s := &salvageJob{runner: newLoneKeeper(t, unchanged), store: old, report: func(admin.SalvageProgress) {}}
+	s := &salvageJob{runner: newLoneKeeper(t, unchanged), store: old, report: func(reports.SalvageProgress) {}}
 	s.partition(t.Context(), 3)
 	equal(t, "partitions left", s.mu.progress.PartitionsLeft, []ring.PartitionID{3})
 }

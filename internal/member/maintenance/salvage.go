@@ -10,7 +10,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/handoff"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
@@ -39,14 +39,14 @@ type salvageJob struct {
 	runner *Runner
 	old    *datadir.SalvageDir
 	store  storage.Reader
-	report func(admin.SalvageProgress)
+	report func(reports.SalvageProgress)
 	// writesStrictKeys says to restore strict (linearizable) keys that the cluster lacks. If false,
 	// they are only counted.
 	writesStrictKeys bool
 
 	mu struct {
 		sync.Mutex
-		progress admin.SalvageProgress
+		progress reports.SalvageProgress
 	}
 }
 
@@ -54,10 +54,10 @@ type salvageJob struct {
 // counts the strict (linearizable) keys that have no value in the cluster, and restores them only
 // if writesStrictKeys is set.
 func (mr *Runner) Salvage(
-	ctx context.Context, directory string, writesStrictKeys bool, report func(admin.SalvageProgress),
+	ctx context.Context, directory string, writesStrictKeys bool, report func(reports.SalvageProgress),
 ) error {
 	clusterState := mr.node.State()
-	partitions, err := inScope(clusterState, admin.RepairScope{})
+	partitions, err := inScope(clusterState, reports.RepairScope{})
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (mr *Runner) Salvage(
 	defer store.Close()
 	event.SalvageBegun.Report(mr.log, "directory", directory, "member", old.Name(), "id", old.ID())
 	s := &salvageJob{runner: mr, old: old, store: store, report: report, writesStrictKeys: writesStrictKeys}
-	s.count(func(p *admin.SalvageProgress) {
+	s.count(func(p *reports.SalvageProgress) {
 		p.Member = old.ID()
 		p.Name = old.Name()
 		p.PartitionsTotal = len(partitions)
@@ -98,7 +98,7 @@ func (mr *Runner) Salvage(
 	return cancellationError(ctx)
 }
 
-func (s *salvageJob) count(f func(*admin.SalvageProgress)) {
+func (s *salvageJob) count(f func(*reports.SalvageProgress)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f(&s.mu.progress)
@@ -107,7 +107,7 @@ func (s *salvageJob) count(f func(*admin.SalvageProgress)) {
 
 // reportLeft reports that objects of p could not be salvaged, and why.
 func (s *salvageJob) reportLeft(p ring.PartitionID, objects int, err error) {
-	s.count(func(sum *admin.SalvageProgress) {
+	s.count(func(sum *reports.SalvageProgress) {
 		sum.ObjectsLeft += objects
 		sum.LastError = err
 		if !slices.Contains(sum.PartitionsLeft, p) {
@@ -138,7 +138,7 @@ func (s *salvageJob) partition(ctx context.Context, p ring.PartitionID) {
 			f.Err = errors.New("the key belongs to another partition")
 		}
 		if f.Err != nil {
-			s.count(func(sum *admin.SalvageProgress) {
+			s.count(func(sum *reports.SalvageProgress) {
 				sum.RecordsDamaged++
 				sum.LastError = fmt.Errorf("partition %d: the record of %q in bucket %q is damaged: %w",
 					p, k.Key, k.Bucket, f.Err)
@@ -152,7 +152,7 @@ func (s *salvageJob) partition(ctx context.Context, p ring.PartitionID) {
 	}); err != nil {
 		s.reportLeft(p, 0, fmt.Errorf("partition %d: the remaining records can't be read: %w", p, err))
 	}
-	s.count(func(sum *admin.SalvageProgress) { sum.PartitionsDone++ })
+	s.count(func(sum *reports.SalvageProgress) { sum.PartitionsDone++ })
 }
 
 // page sends each of the items to its owners, whose number depends on the item's bucket type.
@@ -213,10 +213,10 @@ func (s *salvageJob) page(ctx context.Context, p ring.PartitionID, items []repli
 		}
 		owners.Wait()
 		if len(left) > 0 {
-			s.count(func(sum *admin.SalvageProgress) { sum.ObjectsLeft += len(left) })
+			s.count(func(sum *reports.SalvageProgress) { sum.ObjectsLeft += len(left) })
 		}
 	}
-	s.count(func(sum *admin.SalvageProgress) {
+	s.count(func(sum *reports.SalvageProgress) {
 		sum.ObjectsRead += len(items)
 		sum.BytesRead += int64(bytes)
 	})
@@ -235,7 +235,7 @@ func (s *salvageJob) give(ctx context.Context, p ring.PartitionID, slot int, ite
 		op := handoff.NewSalvage(p, slot, s.old.ID(), owner, items, handoff.Sending{Throttle: s.runner.throttle})
 		last = s.runner.transfers.run(ctx, p, op)
 		if n := op.Changed(); n > 0 {
-			s.count(func(sum *admin.SalvageProgress) { sum.CopiesChanged += n })
+			s.count(func(sum *reports.SalvageProgress) { sum.CopiesChanged += n })
 		}
 		if last == nil {
 			return nil
@@ -270,7 +270,7 @@ func (s *salvageJob) give(ctx context.Context, p ring.PartitionID, slot int, ite
 		return indexes
 	}
 	if hinted > 0 {
-		s.count(func(sum *admin.SalvageProgress) { sum.ObjectsHinted += hinted })
+		s.count(func(sum *reports.SalvageProgress) { sum.ObjectsHinted += hinted })
 	}
 	if len(left) > 0 {
 		s.reportLeft(p, 0, last)

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/feature/redis/store"
 	"github.com/ringd/ringd/replica"
@@ -49,7 +49,7 @@ type strictValue struct {
 func (s *salvageJob) strictKey(ctx context.Context, v strictValue) error {
 	if id, isKeyset := store.KeysetAt(v.bucketType, v.key); isKeyset {
 		counts, err := s.runner.redis.Salvage(ctx, id, store.OldKeyset{Value: v.old.Value, Read: s.oldObject}, s.writesStrictKeys)
-		s.count(func(sum *admin.SalvageProgress) {
+		s.count(func(sum *reports.SalvageProgress) {
 			sum.StrictKeysMissing += counts.Missing
 			sum.StrictKeysWritten += counts.Written
 			sum.StrictKeysDiffering += counts.Differing
@@ -74,7 +74,7 @@ func (s *salvageJob) strictKey(ctx context.Context, v strictValue) error {
 		}
 		revived, isVacant := s.runner.entities.Revived(present, v.old.Value)
 		if !isVacant {
-			s.count(func(sum *admin.SalvageProgress) { sum.StrictKeysDiffering++ })
+			s.count(func(sum *reports.SalvageProgress) { sum.StrictKeysDiffering++ })
 			return nil
 		}
 		w.Value = revived
@@ -83,7 +83,7 @@ func (s *salvageJob) strictKey(ctx context.Context, v strictValue) error {
 		w.IfMatch = true
 	}
 	if !s.writesStrictKeys {
-		s.count(func(sum *admin.SalvageProgress) { sum.StrictKeysMissing++ })
+		s.count(func(sum *reports.SalvageProgress) { sum.StrictKeysMissing++ })
 		return nil
 	}
 	return s.writeStrictKey(ctx, w)
@@ -104,9 +104,9 @@ func (s *salvageJob) writeStrictKey(ctx context.Context, w replica.Write) error 
 	_, err := s.runner.coord.Write(ctx, w, false)
 	switch {
 	case err == nil:
-		s.count(func(sum *admin.SalvageProgress) { sum.StrictKeysWritten++ })
+		s.count(func(sum *reports.SalvageProgress) { sum.StrictKeysWritten++ })
 	case replica.KindOf(err) == replica.KindPrecondition: // a client has written the key since the read
-		s.count(func(sum *admin.SalvageProgress) { sum.StrictKeysDiffering++ })
+		s.count(func(sum *reports.SalvageProgress) { sum.StrictKeysDiffering++ })
 	default:
 		return err
 	}

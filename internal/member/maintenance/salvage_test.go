@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cluster/datadir"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/txn"
 	"github.com/ringd/ringd/storage"
@@ -15,7 +15,7 @@ func salvageOfFailingGets(t *testing.T, k replica.Key, err error) *salvageJob {
 	mr := newLoneKeeper(t, unchanged)
 	storeLargeValue(t, mr, k, 1)
 	store := watchedStore{mr.store, func() error { return err }}
-	return &salvageJob{runner: mr, old: new(datadir.SalvageDir), store: store, report: func(admin.SalvageProgress) {}}
+	return &salvageJob{runner: mr, old: new(datadir.SalvageDir), store: store, report: func(reports.SalvageProgress) {}}
 }
 
 // The operator is told to salvage again for an object that is left, but not for a corrupt one.

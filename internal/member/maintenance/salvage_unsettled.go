@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/txn"
@@ -60,7 +60,7 @@ func (s *salvageJob) hasOldCommit(k replica.Key, in txn.Intent[struct{}]) (bool,
 // because another salvage would do no better.
 func (s *salvageJob) reportInDoubt(k replica.Key) {
 	event.SalvageInDoubt.Report(s.runner.log, "bucket_type", k.Type, "bucket", k.Bucket, "key", k.Key)
-	s.count(func(sum *admin.SalvageProgress) {
+	s.count(func(sum *reports.SalvageProgress) {
 		sum.RecordsDamaged++
 		sum.LastError = fmt.Errorf("the key %q in bucket %q was in an unfinished transaction, of which only a part may "+
 			"have taken effect: check the keys that the events salvage_in_doubt name", k.Key, k.Bucket)

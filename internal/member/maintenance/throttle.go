@@ -8,7 +8,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/ringd/ringd/handoff"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
 )
@@ -51,7 +51,7 @@ type throttle struct {
 // throttleWait says when the throttle has delayed work, and why.
 type throttleWait struct {
 	at    time.Time
-	limit admin.TransferLimit
+	limit reports.TransferLimit
 }
 
 // newThrottle returns a throttle with the given rate limit. The function queueDelay returns the
@@ -108,17 +108,17 @@ func (r rankedThrottle) Take(now time.Time, bytes int) time.Duration {
 }
 
 // takeLocked charges the bytes, or returns how long they have to wait and why.
-func (t *throttle) takeLocked(now time.Time, bytes int, p handoff.Priority) (time.Duration, admin.TransferLimit) {
+func (t *throttle) takeLocked(now time.Time, bytes int, p handoff.Priority) (time.Duration, reports.TransferLimit) {
 	limiter := t.mu.limiter
 	transferRate := float64(limiter.Limit())
 	drivesRebuild := now.Sub(t.mu.droveRebuildAt) < rebuildPauseMax
 	servesRebuild := now.Sub(t.mu.servedRebuildAt) < rebuildPauseMax
 	yields := p == handoff.PriorityLow && (drivesRebuild || servesRebuild)
 	if wait := t.mu.yielding.wait(now); yields && wait > 0 {
-		return wait, admin.LimitRebuild
+		return wait, reports.LimitRebuild
 	}
 	if owed := -limiter.TokensAt(now); owed > 0 {
-		return timeFor(owed, transferRate) + time.Millisecond, admin.LimitRate // never 0, which would mean "send now"
+		return timeFor(owed, transferRate) + time.Millisecond, reports.LimitRate // never 0, which would mean "send now"
 	}
 	share := lowestShare
 	if drivesRebuild {
@@ -127,9 +127,9 @@ func (t *throttle) takeLocked(now time.Time, bytes int, p handoff.Priority) (tim
 	if adapted, applies := t.mu.adaptive.current(now, share); applies {
 		switch wait := t.mu.adapted.wait(now); {
 		case wait > 0 && adapted < transferRate:
-			return wait, admin.LimitClients
+			return wait, reports.LimitClients
 		case wait > 0:
-			return wait, admin.LimitRate
+			return wait, reports.LimitRate
 		}
 		t.mu.adapted.charge(now, bytes, adapted)
 	}
@@ -149,15 +149,15 @@ func (t *throttle) serveRebuild(now time.Time) {
 
 // limitOf returns what has recently held back work of the given priority. The last argument is the
 // setting transfer_rate, of which an overloaded member uses only a share.
-func (t *throttle) limitOf(now time.Time, p handoff.Priority, setting int64) admin.TransferLimit {
+func (t *throttle) limitOf(now time.Time, p handoff.Priority, setting int64) reports.TransferLimit {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	last := t.mu.waits[p]
 	switch {
 	case now.Sub(last.at) > limitKeptFor:
-		return admin.LimitMembers
-	case last.limit == admin.LimitRate && t.mu.limiter.Limit() < rate.Limit(setting):
-		return admin.LimitClients
+		return reports.LimitMembers
+	case last.limit == reports.LimitRate && t.mu.limiter.Limit() < rate.Limit(setting):
+		return reports.LimitClients
 	}
 	return last.limit
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/handoff"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/vnode"
 )
@@ -144,7 +144,7 @@ func TestRebuildsGoFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var delay time.Duration
 		tr := newThrottle(64<<20, func() time.Duration { return delay })
-		want := func(what string, limit admin.TransferLimit, least, most int, priorities ...handoff.Priority) {
+		want := func(what string, limit reports.TransferLimit, least, most int, priorities ...handoff.Priority) {
 			t.Helper()
 			mebibytesPerSecond(t, tr, 5, priorities...)
 			if got := mebibytesPerSecond(t, tr, 2, priorities...)[0]; got < least || got > most {
@@ -152,16 +152,16 @@ func TestRebuildsGoFirst(t *testing.T) {
 			}
 			equal(t, what+": limit", tr.limitOf(time.Now(), priorities[0], 64<<20), limit)
 		}
-		equal(t, "limit of work that never waits", tr.limitOf(time.Now(), low, 64<<20), admin.LimitMembers)
-		want("a backup alone", admin.LimitRate, 63, 65, low)
-		want("a rebuild beside moves", admin.LimitRate, 55, 65, rebuild, low, low, low)
-		want("a backup after the rebuild", admin.LimitRate, 63, 65, low)
+		equal(t, "limit of work that never waits", tr.limitOf(time.Now(), low, 64<<20), reports.LimitMembers)
+		want("a backup alone", reports.LimitRate, 63, 65, low)
+		want("a rebuild beside moves", reports.LimitRate, 55, 65, rebuild, low, low, low)
+		want("a backup after the rebuild", reports.LimitRate, 63, 65, low)
 		delay = time.Second
-		want("a backup beside clients", admin.LimitClients, 7, 8, low)
-		want("a rebuild beside clients", admin.LimitClients, 31, 32, rebuild)
+		want("a backup beside clients", reports.LimitClients, 7, 8, low)
+		want("a rebuild beside clients", reports.LimitClients, 31, 32, rebuild)
 		delay = 0
 		tr.setRate(16 << 20)
-		want("a rebuild at an overloaded member", admin.LimitClients, 15, 17, rebuild)
+		want("a rebuild at an overloaded member", reports.LimitClients, 15, 17, rebuild)
 	})
 }
 
@@ -170,6 +170,6 @@ func TestBackupsYieldAtTheSourceOfARebuild(t *testing.T) {
 		k := &Runner{throttle: newThrottle(64<<20, noRequests)}
 		k.Notice(vnode.Notice{Kind: vnode.NoticeRebuildSource})
 		equal(t, "rate", mebibytesPerSecond(t, k.throttle, 2, handoff.PriorityLow)[0], 8)
-		equal(t, "limit", k.throttle.limitOf(time.Now(), handoff.PriorityLow, 64<<20), admin.LimitRebuild)
+		equal(t, "limit", k.throttle.limitOf(time.Now(), handoff.PriorityLow, 64<<20), reports.LimitRebuild)
 	})
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
@@ -78,18 +78,18 @@ func (mr *Runner) countTotals(t upkeep.Totals) {
 }
 
 // Transfers returns the transfers in flight, and the totals of hints, anti-entropy sessions and tombstones.
-func (mr *Runner) Transfers() admin.Transfers {
-	var out admin.Transfers
+func (mr *Runner) Transfers() reports.Transfers {
+	var out reports.Transfers
 	now := clock.Now()
 	for _, t := range mr.transfers.snapshot() {
-		out.Running = append(out.Running, admin.Transfer{
+		out.Running = append(out.Running, reports.Transfer{
 			Kind: string(t.Kind), Partition: t.Partition, Slot: t.Slot, From: t.From, To: t.To,
 			Done: t.Done, Total: t.Total, Left: t.Left, Bytes: t.Bytes, Elapsed: now.Sub(t.began),
 			Limit: mr.throttle.limitOf(now, t.Priority, mr.node.State().Settings.TransferRate),
 		})
 	}
 	s, status := mr.metrics, mr.Status()
-	out.Hints = admin.HintTotals{
+	out.Hints = reports.HintTotals{
 		Stored:    s.HintsStored.Load(),
 		Delivered: s.HintsDelivered.Load(),
 		Refused:   s.HintsRefused.Load(),
@@ -97,7 +97,7 @@ func (mr *Runner) Transfers() admin.Transfers {
 		Kept:      int(status.Hints),
 		KeptBytes: status.HintBytes,
 	}
-	out.AntiEntropy = admin.AntiEntropyTotals{
+	out.AntiEntropy = reports.AntiEntropyTotals{
 		Sessions:       s.Sessions.Load(),
 		SessionsFailed: s.SessionsFailed.Load(),
 		ObjectsSent:    s.ObjectsSent.Load(),
@@ -113,14 +113,14 @@ func (mr *Runner) Transfers() admin.Transfers {
 	mr.machine.Lock()
 	defer mr.machine.Unlock()
 	for _, v := range mr.machine.Verifications() {
-		scan := admin.Transfer{Kind: "scan", Partition: v.Partition, From: mr.self, To: mr.self, Bytes: v.Bytes}
+		scan := reports.Transfer{Kind: "scan", Partition: v.Partition, From: mr.self, To: mr.self, Bytes: v.Bytes}
 		if !v.Began.IsZero() {
 			scan.Elapsed = now.Sub(v.Began)
 		}
 		out.Running = append(out.Running, scan)
 	}
 	for _, b := range mr.machine.Backlogs() {
-		out.Backlogs = append(out.Backlogs, admin.Backlog(b))
+		out.Backlogs = append(out.Backlogs, reports.Backlog(b))
 	}
 	return out
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/datadir"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/member/kube"
 )
@@ -73,7 +73,7 @@ func SetAside(dataDir, name string, log *slog.Logger) error {
 // DeleteIfSalvaged deletes the data directory that a former member left on the pod's volume, once a
 // salvage has copied all of its data into the cluster. It keeps the directory if a strict key has a
 // different value in the cluster: after a loss of data, the directory may have the newer value.
-func DeleteIfSalvaged(dataDir, directory string, p admin.SalvageProgress) error {
+func DeleteIfSalvaged(dataDir, directory string, p reports.SalvageProgress) error {
 	unrecovered := len(p.PartitionsLeft) + p.ObjectsLeft + p.RecordsDamaged + p.StrictKeysMissing +
 		p.StrictKeysDiffering
 	if p.PartitionsDone < p.PartitionsTotal || p.LastError != nil || unrecovered > 0 {

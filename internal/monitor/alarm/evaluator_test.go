@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/alarm"
 	"github.com/ringd/ringd/internal/monitor/reading"
@@ -62,7 +62,7 @@ func (w *watched) run(seconds int, change func(*reading.Reading)) {
 			Time: time.Unix(int64(w.second), 0), Self: a, State: w.agreed, Cluster: cluster.Status{HasLeader: true},
 			Peers:   []reading.Peer{{ID: b, Name: "b", Alive: true, Link: up}, {ID: c, Name: "c", Alive: true, Link: up}},
 			Clocks:  clock.Verdict{Clocks: 3, Agree: 3},
-			Storage: &reading.Storage{Disk: admin.Disk{FreeBytes: 1 << 40, ReserveBytes: 100 << 20}},
+			Storage: &reading.Storage{Disk: reports.Disk{FreeBytes: 1 << 40, ReserveBytes: 100 << 20}},
 		}
 		change(r)
 		w.window = append(w.window[max(0, len(w.window)-10):], r)

@@ -15,7 +15,7 @@ import (
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/access/certs"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/base/memory"
@@ -243,7 +243,7 @@ type Transfers struct {
 
 // Storage describes the disk, the store and the vnodes.
 type Storage struct {
-	Disk      admin.Disk
+	Disk      reports.Disk
 	Store     pebblestore.Metrics
 	Executors executor.Usage
 	// Commits is a histogram of how long write batches have waited for the disk.

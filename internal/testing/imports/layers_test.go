@@ -36,7 +36,7 @@ var layers = []layer{
 	{"callers", []string{"client/...", "internal/load/...", "internal/feature/bulk/...", "internal/feature/backup/...", "cmd/ringctl/..."}, []string{"base", "values", "format", "internal/access/certs"}},
 	{"features", []string{"internal/feature/ordered", "internal/feature/readbatch", "internal/feature/feed/...", "internal/feature/topic", "internal/feature/redis/...", "internal/feature/txn/..."}, core},
 	{"request", []string{"internal/request/..."}, slices.Concat(core, []string{"features"})},
-	{"protocols", []string{"internal/front/...", "internal/admin", "internal/feature/site/..."}, slices.Concat(core, []string{"features", "request"})},
+	{"protocols", []string{"internal/front/...", "internal/admin/...", "internal/feature/site/..."}, slices.Concat(core, []string{"features", "request"})},
 	{"monitor", []string{"internal/monitor/..."}, serving},
 	{"entity", []string{"internal/feature/entity"}, slices.Concat(serving, []string{"callers", "monitor"})},
 	{"wiring", []string{"internal/member/...", ".", "service", "daemon", "devcluster", "cmd/ringd/...", "examples/..."}, everything},

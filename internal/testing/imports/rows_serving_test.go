@@ -218,9 +218,14 @@ var servingRows = []row{
 		within: []string{
 			"api/ringd/v1", "replica/causal", "cluster", "cluster/account", "cluster/state", "replica/crdt", "replica", "ring", "internal/access/password",
 			"internal/base/bytesize", "internal/base/clock", "internal/base/duration", "internal/base/version", "internal/format/counts",
-			"internal/front/grpc", "internal/request", "internal/request/checks",
+			"internal/admin/reports", "internal/front/grpc", "internal/request", "internal/request/checks",
 		},
 		outside: []string{grpc, protobuf},
+	},
+	{
+		folder: "internal/admin/reports",
+		why:    "reports is plain data, so that the parts of a member need not import the services",
+		within: []string{"replica", "replica/causal", "ring"},
 	},
 	{
 		folder: "internal/front/grpc", clock: true,
@@ -288,7 +293,7 @@ var servingRows = []row{
 		folder: "internal/monitor/...", clock: true,
 		why: "the monitor reads what the parts of a member tell about themselves, and none of them knows the monitor",
 		within: []string{
-			"internal/monitor/...", "api/ringd/v1", "internal/admin", "internal/front/grpc", "internal/request", "cluster", "cluster/account", "cluster/state", "cluster/datadir", "handoff/...", "replica", "ring", "storage/pebblestore",
+			"internal/monitor/...", "api/ringd/v1", "internal/admin/reports", "internal/front/grpc", "internal/request", "cluster", "cluster/account", "cluster/state", "cluster/datadir", "handoff/...", "replica", "ring", "storage/pebblestore",
 			"vnode/executor", "internal/access/admission", "internal/access/certs", "internal/base/bytesize", "internal/base/clock", "internal/base/memory", "internal/base/event", "internal/feature/feed", "internal/feature/feed/wake", "internal/peer", "internal/format/linkstatus", "internal/feature/topic", "internal/base/version",
 		},
 		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
@@ -332,7 +337,7 @@ var servingRows = []row{
 		folder: "internal/member/coordinator", clock: true, std: driverBans,
 		why: "the coordinator drives quorum, and reaches stored data only through messages to vnodes",
 		within: []string{
-			"internal/access/pacing", "quorum", "replica/causal", "replica", "ring", "cluster", "cluster/state", "vnode", "vnode/executor", "internal/admin", "internal/request", "internal/feature/ordered", "internal/peer", "replica/txn", "internal/feature/txn/hold", "internal/feature/txn/queue", "internal/feature/txn/strict", "internal/feature/txn/turns",
+			"internal/access/pacing", "quorum", "replica/causal", "replica", "ring", "cluster", "cluster/state", "vnode", "vnode/executor", "internal/admin/reports", "internal/request", "internal/feature/ordered", "internal/peer", "replica/txn", "internal/feature/txn/hold", "internal/feature/txn/queue", "internal/feature/txn/strict", "internal/feature/txn/turns",
 			"internal/access/admission", "internal/base/clock", "internal/base/event", "internal/base/memory",
 			"internal/feature/readbatch", "quorum/liveness", "internal/base/schedule", "internal/base/waves",
 			"internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing",
@@ -346,7 +351,7 @@ var servingRows = []row{
 		within: []string{
 			"storage", "storage/pebblestore", "vnode", "vnode/batch", "vnode/executor", "handoff/upkeep", "cluster", "cluster/state", "cluster/datadir", "replica/crdt", "replica", "ring", "internal/base/sortkey",
 			"internal/base/clock", "internal/base/event", "internal/base/memory", "internal/base/yield", "internal/monitor/metrics", "internal/monitor/reading",
-			"internal/admin", // only for the types of the status
+			"internal/admin/reports",
 		},
 		tests: []string{"internal/testing/nodetest", pebble, goFuse},
 	},
@@ -357,7 +362,7 @@ var servingRows = []row{
 			"internal/member/coordinator", "handoff", "handoff/upkeep", "replica/causal", "replica", "ring", "cluster", "cluster/state", "cluster/datadir", "vnode", "storage",
 			"internal/base/clock", "internal/base/event", "internal/monitor/metrics", "internal/monitor/reading",
 			"replica/txn", "internal/feature/txn/strict", "internal/feature/redis/store", // only to settle transactions, and to salvage Redis' keys
-			"internal/admin",           // only for the types of the reports
+			"internal/admin/reports",
 			"internal/request/records", // only for the rules for entities
 			"storage/pebblestore",      // only for scrubs, and for the store that is salvaged
 		},
@@ -407,7 +412,7 @@ var servingRows = []row{
 	{
 		folder: "internal/member/pods", clock: true,
 		why:    "pods makes a member follow its StatefulSet, and never opens the store",
-		within: []string{"internal/admin", "cluster", "cluster/state", "internal/base/clock", "internal/base/event", "cluster/datadir", "internal/member/kube", "internal/member/elastic", "internal/member/stopcheck", "internal/member/stoppolicy", "internal/monitor/reading", "ring"},
+		within: []string{"internal/admin/reports", "cluster", "cluster/state", "internal/base/clock", "internal/base/event", "cluster/datadir", "internal/member/kube", "internal/member/elastic", "internal/member/stopcheck", "internal/member/stoppolicy", "internal/monitor/reading", "ring"},
 	},
 	{
 		folder: "internal/member/services", clock: true,

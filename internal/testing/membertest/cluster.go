@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/testing/expect"
@@ -175,9 +175,9 @@ func AgreeAsAdmin(t *testing.T, call func() error) {
 }
 
 // Verify returns the last progress of m.Verify, with the differences and failures of all reports.
-func Verify(t *testing.T, m *Member, scope admin.RepairScope, list bool) (sum admin.VerifyProgress) {
+func Verify(t *testing.T, m *Member, scope reports.RepairScope, list bool) (sum reports.VerifyProgress) {
 	t.Helper()
-	expect.NoError(t, m.Verify(t.Context(), scope, list, func(p admin.VerifyProgress) {
+	expect.NoError(t, m.Verify(t.Context(), scope, list, func(p reports.VerifyProgress) {
 		p.Differences, p.Unreachable = append(sum.Differences, p.Differences...), append(sum.Unreachable, p.Unreachable...)
 		sum = p
 	}))

@@ -3,7 +3,7 @@ package lifecycle_test
 import (
 	"testing"
 
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -18,7 +18,7 @@ func TestAcceptingTheLossOfARecord(t *testing.T) {
 	membertest.SetRecord(t, a.Store.Engine(), membertest.DataKey(3, read.Key), []byte("corrupt"))
 	membertest.Ask(t, a, a, 3, replica.ScanHeads{})
 	wait.Until(t, "the loss is accepted", func() (isAccepted bool) {
-		expect.NoError(t, a.RepairIncomplete(t.Context(), nil, func(p admin.IncompleteProgress) { isAccepted = len(p.Accepted) > 0 }))
+		expect.NoError(t, a.RepairIncomplete(t.Context(), nil, func(p reports.IncompleteProgress) { isAccepted = len(p.Accepted) > 0 }))
 		return isAccepted
 	})
 	expect.NoError(t, membertest.FailureOf(membertest.Ask(t, a, a, 3, read)))

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/internal/testing/membertest"
@@ -66,7 +66,7 @@ func TestWritesAfterARestoreOutlastALaterSnapshot(t *testing.T) {
 		putOnMajority(t, a, strictKey(i%strictKeys), "between the snapshots")
 	}
 	// This repair fails for b, but puts the writes of a into the seen vector of c.
-	_ = a.Repair(t.Context(), admin.RepairScope{Partition: new(ring.PartitionID(3))}, func(admin.RepairProgress) {})
+	_ = a.Repair(t.Context(), reports.RepairScope{Partition: new(ring.PartitionID(3))}, func(reports.RepairProgress) {})
 	snapshotC := snapshotOf(t, c)
 	membertest.Stop(t, a)
 
@@ -82,7 +82,7 @@ func TestWritesAfterARestoreOutlastALaterSnapshot(t *testing.T) {
 	wait.Until(t, "the start of b is recorded", b.Node.Committed)
 	startBeside(t, snapshotC, a)
 	wait.For(t, "a repair succeeds", func(ctx context.Context) error {
-		return a.Repair(ctx, admin.RepairScope{}, func(admin.RepairProgress) {})
+		return a.Repair(ctx, reports.RepairScope{}, func(reports.RepairProgress) {})
 	})
 	strict := membertest.StrictClientOf(t, a, "strict")
 	for i, k := range plainKeys {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/internal/testing/membertest"
@@ -55,12 +55,12 @@ func TestSalvageRedisKeys(t *testing.T) {
 			membertest.SetRecord(t, store, membertest.DataKey(a.State().Partition(k), k), causal.AppendObject(nil, o))
 		}
 		expect.NoError(t, store.Close())
-		var p admin.SalvageProgress
+		var p reports.SalvageProgress
 		run := a.Salvage
 		if writes {
 			run = a.SalvageWithStrictKeys
 		}
-		expect.NoError(t, run(t.Context(), old.Config.DataDir, func(latest admin.SalvageProgress) { p = latest }))
+		expect.NoError(t, run(t.Context(), old.Config.DataDir, func(latest reports.SalvageProgress) { p = latest }))
 		lastError = fmt.Sprint(p.LastError)
 		got := counts{p.StrictKeysMissing, p.StrictKeysWritten, p.StrictKeysDiffering, p.ObjectsLeft}
 		expect.Equal(t, "counts; last error: "+lastError, got, want)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/internal/testing/membertest"
@@ -48,7 +48,7 @@ func TestMessagesBetweenMembers(t *testing.T) {
 	})
 	t.Run("inspect", func(t *testing.T) {
 		k := membertest.KeyIn(a, "default", 3)
-		inspect := func(ctx context.Context) []admin.Copy {
+		inspect := func(ctx context.Context) []reports.Copy {
 			copies, err := a.Inspect(ctx, k)
 			expect.NoError(t, err)
 			return copies
@@ -58,7 +58,7 @@ func TestMessagesBetweenMembers(t *testing.T) {
 		if c := copies[0]; c.Owner != b.ID || !c.Object.Live() || c.Bytes == 0 || c.Err != nil {
 			t.Errorf("the owner with the key: %+v", c)
 		}
-		expect.Equal(t, "the owner without the key", copies[1], admin.Copy{Owner: a.ID})
+		expect.Equal(t, "the owner without the key", copies[1], reports.Copy{Owner: a.ID})
 		membertest.Refuse[replica.Read](t, atB, replica.KindStorage, membertest.Always)
 		expect.FailsWith(t, "a broken disk", inspect(t.Context())[0].Err, replica.KindStorage)
 		atB.Set(t, func(env replica.Envelope, back peer.Answerer) bool {

@@ -9,7 +9,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -66,7 +66,7 @@ func awaitSettled(t *testing.T, m *membertest.Member, value string, keys ...repl
 }
 
 func isSettled(t *testing.T, m *membertest.Member, value string, k replica.Key) bool {
-	differs := func(c admin.Copy) bool {
+	differs := func(c reports.Copy) bool {
 		var has []byte
 		if s := c.Object.State(); s != nil {
 			has = s.Value
@@ -74,7 +74,7 @@ func isSettled(t *testing.T, m *membertest.Member, value string, k replica.Key) 
 		return c.Err == nil && (c.Object.IsUnsettled() || string(has) != value)
 	}
 	copies, err := m.Inspect(t.Context(), k)
-	return err == nil && !slices.ContainsFunc(copies, differs) && slices.ContainsFunc(copies, func(c admin.Copy) bool { return c.Err == nil })
+	return err == nil && !slices.ContainsFunc(copies, differs) && slices.ContainsFunc(copies, func(c reports.Copy) bool { return c.Err == nil })
 }
 
 // keysIn returns a new key in each of the first partitions.

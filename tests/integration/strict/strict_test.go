@@ -16,7 +16,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/admin"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/internal/testing/membertest"
@@ -210,15 +210,15 @@ func strictBatches(t *testing.T, clients []membertest.StrictClient) {
 func strictRepair(t *testing.T, c *membertest.Cluster) {
 	const p = 5
 	leader, behind, k := c.Owner(p, 0), c.Owner(p, 2), membertest.KeyIn(c.Members[0], "three", p)
-	scope := admin.RepairScope{Partition: new(ring.PartitionID(p))}
+	scope := reports.RepairScope{Partition: new(ring.PartitionID(p))}
 	differs := func() bool {
-		return slices.ContainsFunc(membertest.Verify(t, leader, scope, true).Differences, func(d admin.Difference) bool { return d.Key == k })
+		return slices.ContainsFunc(membertest.Verify(t, leader, scope, true).Differences, func(d reports.Difference) bool { return d.Key == k })
 	}
 	missed := membertest.Refuse[replica.Accept](t, c.Filters[behind], replica.KindUnavailable, membertest.Always)
 	membertest.StrictClientOf(t, leader, "three").Write(k.Key, "v")
 	wait.Until(t, "the owner has missed the write", func() bool { return missed.Load() > 0 })
 	expect.Equal(t, "the owners differ", differs(), true)
-	expect.NoError(t, leader.Repair(t.Context(), scope, func(admin.RepairProgress) {}))
+	expect.NoError(t, leader.Repair(t.Context(), scope, func(reports.RepairProgress) {}))
 	expect.Equal(t, "the owners differ after the repair", differs(), false)
 }
 

@@ -1,0 +1,125 @@
+package reports
+
+import (
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/ring"
+)
+
+// RepairScope says what is repaired or compared.
+type RepairScope struct {
+	// BucketType, if set, limits the work to that bucket type.
+	BucketType string
+	// Partition, if not nil, limits the work to that partition.
+	Partition *ring.PartitionID
+}
+
+// RepairProgress is the progress of admin.Backend.Repair since it began. An anti-entropy session
+// synchronizes one partition between two owners.
+type RepairProgress struct {
+	SessionsTotal int
+	// SessionsDone counts the sessions that succeeded, and SessionsFailed those that did not.
+	SessionsDone, SessionsFailed int
+	KeysDiffered                 int
+	// ObjectsSent and BytesSent count the objects that either owner sent to the other.
+	ObjectsSent int
+	BytesSent   int64
+	// BytesRead counts the bytes read to compare replicas: Merkle tree hashes and entries, and object
+	// metadata.
+	BytesRead int64
+	// LastError is why the last failed session failed, nil if none did.
+	LastError error
+}
+
+// VerifyProgress is the progress of admin.Backend.Verify since it began. Differences and Unreachable have
+// only what is new since the last report.
+type VerifyProgress struct {
+	PartitionsTotal, PartitionsDone int
+	KeysCompared, KeysDiffer        int
+	Differences                     []Difference
+	// Unreachable says which owners could not be asked about which partition, and why.
+	Unreachable []string
+}
+
+// Difference is a key that its owners don't agree on.
+type Difference struct {
+	Key       replica.Key
+	Partition ring.PartitionID
+	Copies    []DifferenceCopy // one per owner, in slot order
+}
+
+// DifferenceCopy is one owner's copy of the key.
+type DifferenceCopy struct {
+	Owner ring.MemberID
+	// Corrupt means that the record has a wrong checksum. Object is then empty.
+	Corrupt bool
+	// Object may be without its values. It is empty if the owner has nothing.
+	Object causal.Object
+}
+
+// TreeProgress is the progress of admin.Backend.CheckTrees since it began. Wrong and Failed have only what is new
+// since the last report.
+type TreeProgress struct {
+	PartitionsTotal, PartitionsDone int
+	KeysChecked                     int
+	// EntriesWrong counts the Merkle tree entries that did not match the stored data. SumsWrong counts
+	// the tree's hashes that did not match their entries.
+	EntriesWrong, SumsWrong int
+	// Wrong lists the keys whose Merkle tree entries were wrong.
+	Wrong []replica.Key
+	// Failed says which partitions could not be checked, and why.
+	Failed []string
+	// KeysCorrupt counts keys with a corrupt record, or a corrupt or missing large value.
+	KeysCorrupt int
+}
+
+// Copy is one owner's copy of a key. If Err is set, the owner could not be asked.
+type Copy struct {
+	Owner  ring.MemberID
+	Object causal.Object
+	Bytes  int // encoded size of Object
+	Err    error
+}
+
+// IncompleteProgress is the progress of admin.Backend.RepairIncomplete since it began. Failed has only
+// what is new since the last report.
+type IncompleteProgress struct {
+	PartitionsTotal int
+	// Complete are the partitions that got all data back.
+	Complete []ring.PartitionID
+	// Accepted lists the partitions that serve reads again although some of their data may be lost.
+	Accepted []ring.PartitionID
+	// Failed says which partitions could not be repaired, and why.
+	Failed []string
+}
+
+// SalvageProgress is the progress of admin.Backend.Salvage since it began.
+type SalvageProgress struct {
+	// Member and Name are the id and the name of the member whose data directory is read.
+	Member                          ring.MemberID
+	Name                            string
+	PartitionsTotal, PartitionsDone int
+	// ObjectsRead and BytesRead count the objects and the bytes of their encodings. A hint counts
+	// once for each replica slot.
+	ObjectsRead int
+	BytesRead   int64
+	// CopiesChanged counts the owners' copies that the salvaged objects have updated.
+	CopiesChanged int
+	// ObjectsHinted counts the objects stored as hints for unreachable owners. ObjectsLeft counts the
+	// objects that could be neither delivered to an owner nor stored as a hint, and the strict keys
+	// that could not be read or written.
+	ObjectsHinted, ObjectsLeft int
+	RecordsDamaged             int
+	// The next three fields count the strict (linearizable) keys that have an unexpired value in
+	// the salvaged directory:
+	//   - StrictKeysMissing: the cluster has no value, and the key was not restored.
+	//   - StrictKeysWritten: the cluster had no value, and the key was restored.
+	//   - StrictKeysDiffering: the cluster has a different value, and keeps it.
+	StrictKeysMissing, StrictKeysWritten, StrictKeysDiffering int
+	// PartitionsLeft lists the partitions that still have unsalvaged objects, or that could not be read
+	// completely.
+	PartitionsLeft []ring.PartitionID
+	// LastError is the most recent error that left an object unmerged or showed a corrupt record, or
+	// nil.
+	LastError error
+}
