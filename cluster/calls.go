@@ -305,7 +305,7 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (callRespon
 		// matches the cluster state.
 		if m, ok := s.Members[q.From]; ok && q.GRPC != "" && q.Starts == m.Starts {
 			if g := n.peers.gossip.Load(); g != nil {
-				g.setAddress(q.From, q.GRPC, q.Starts)
+				g.SetAddress(q.From, q.GRPC, q.Starts)
 			}
 		}
 	case callFork:
@@ -370,8 +370,8 @@ func (n *Node) report(q callRequest) (callResponse, error) {
 		a.State = b
 	}
 	if g := n.peers.gossip.Load(); g != nil {
-		a.Gossip = g.liveAddresses()
-		a.SawStart = g.sawStart(q.From, q.Starts)
+		a.Gossip = g.LiveAddresses()
+		a.SawStart = g.SawStart(q.From, q.Starts)
 	}
 	return a, nil
 }

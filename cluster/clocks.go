@@ -21,7 +21,7 @@ const (
 // TimeOfDay estimates the time from the members' clocks: see [clock.PeerClocks.Estimate]. Call it
 // after Start.
 func (n *Node) TimeOfDay() clock.Estimate {
-	return n.peers.gossip.Load().clocks.Estimate(clock.Now(), hasOneClock(n.State(), n.id))
+	return n.peers.gossip.Load().Clocks().Estimate(clock.Now(), hasOneClock(n.State(), n.id))
 }
 
 // hasOneClock reports whether there is no other storage member, so that self may rely on
@@ -66,7 +66,7 @@ func (n *Node) AskClocks(ctx context.Context) {
 			sent := clock.Now()
 			a, err := n.ask(ctx, addr, callClock, callRequest{})
 			if now := clock.Now(); err == nil && a.From != n.id {
-				n.peers.gossip.Load().clocks.Note(a.From.String(), a.Time.Add(now.Sub(sent)/2), now)
+				n.peers.gossip.Load().Clocks().Note(a.From.String(), a.Time.Add(now.Sub(sent)/2), now)
 			}
 		})
 	}

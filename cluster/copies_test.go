@@ -212,12 +212,12 @@ func TestGatewayDoesNotJoinCopiesToTheirOriginals(t *testing.T) {
 	copies[1].start(joining(copies[0].addr))
 	late := copies[1].node.ID()
 	front.await("it follows the copies", func() bool {
-		return front.node.State().Members[late].GRPC == copies[1].addr && front.node.peers.gossip.Load().sawStart(late, 2)
+		return front.node.State().Members[late].GRPC == copies[1].addr && front.node.peers.gossip.Load().SawStart(late, 2)
 	})
 
 	first := originals[0]
 	first.start()
-	must(first.node.peers.gossip.Load().list.Join([]string{front.node.GossipAddress()}))
+	check(t, first.node.peers.gossip.Load().Join(front.node.GossipAddress()))
 	addr, _ := first.node.Resolve(late)
 	wantEqual(t, "the address of the member that is late", addr, originals[1].addr)
 	originals[1].start()
@@ -248,7 +248,7 @@ func TestOnlyARunningWitnessRulesOutARestore(t *testing.T) {
 	a, b := hosts[0], hosts[1]
 	wantEqual(t, "a new member may be restored", b.node.MayBeRestored(), false)
 	id := b.node.ID()
-	wait.Until(t, "the start is seen", func() bool { return a.node.peers.gossip.Load().sawStart(id, 1) })
+	wait.Until(t, "the start is seen", func() bool { return a.node.peers.gossip.Load().SawStart(id, 1) })
 	b.stop()
 	b.start()
 	wantEqual(t, "may be restored after a restart of one", b.node.MayBeRestored(), false)
@@ -261,7 +261,7 @@ func TestOnlyARunningWitnessRulesOutARestore(t *testing.T) {
 	// This process gossips the count in its directory, and can't record its start.
 	b.net.setCut(b.addr, true)
 	b.start()
-	must(a.node.peers.gossip.Load().list.Join([]string{b.node.GossipAddress()}))
+	check(t, a.node.peers.gossip.Load().Join(b.node.GossipAddress()))
 	a.await("it sees the other", func() bool { return a.node.Alive()[id] })
 	b.stop()
 	b.net.setCut(b.addr, false)

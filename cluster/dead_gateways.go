@@ -82,7 +82,7 @@ func (n *Node) downGateways() []state.Member {
 // removeGateway removes a gateway that was found down, unless it has come back since, or is still needed.
 func (n *Node) removeGateway(m state.Member, away time.Duration) {
 	s := n.State()
-	isBack := s.Members[m.ID].Starts != m.Starts || n.peers.gossip.Load().sees(m.ID)
+	isBack := s.Members[m.ID].Starts != m.Starts || n.peers.gossip.Load().Sees(m.ID)
 	if isBack || isLastToRunAService(s, m.ID) {
 		return
 	}

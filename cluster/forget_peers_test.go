@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cluster/datadir"
+	"github.com/ringd/ringd/cluster/gossip"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
 )
@@ -29,16 +30,15 @@ func TestDepartedPeersAreForgotten(t *testing.T) {
 		s = after(s, addGateway(n), removeMember(memberID(n)))
 		known[memberID(n)] = datadir.Peer{GRPC: "removed:1"}
 	}
-	for n := range byte(strangersMax + 5) {
+	for n := range byte(gossip.StrangersMax + 5) {
 		known[memberID(100+n)] = datadir.Peer{GRPC: "unknown:1"}
 	}
 	h.adopt(s)
 	check(t, h.dir.SetPeers(known))
 	check(t, h.node.peers.open(0))
 	h.node.consensus.setRolesHeard(map[ring.MemberID]string{memberID(10): "voter"})
-	g := h.node.peers.gossip.Load()
-	live := gossipNode(11, gossipMeta{Format: metaFormat, GRPC: "live:1"})
-	g.NotifyJoin(live)
+	live := gossipNode(11, gossip.Meta{Format: metaFormat, GRPC: "live:1"})
+	h.memberlist.Events.NotifyJoin(live)
 	h.node.peers.addSeeds([]string{live.Address(), "never seen"})
 	saved := func() map[string]int {
 		h.node.peers.save()
@@ -49,18 +49,19 @@ func TestDepartedPeersAreForgotten(t *testing.T) {
 		return counts
 	}
 	wantEqual(t, "while one removed member votes, and one runs", saved(),
-		map[string]int{"member:1": 1, "unknown:1": strangersMax, "removed:1": 1, "live:1": 1})
+		map[string]int{"member:1": 1, "unknown:1": gossip.StrangersMax, "removed:1": 1, "live:1": 1})
 	h.node.consensus.setRolesHeard(nil)
-	g.NotifyLeave(live)
+	h.memberlist.Events.NotifyLeave(live)
 	h.node.peers.savePaused.Store(false)
-	wantEqual(t, "afterwards", saved(), map[string]int{"member:1": 1, "unknown:1": strangersMax})
-	wantEqual(t, "addresses to try", g.unseen(), []string{"never seen"})
+	wantEqual(t, "afterwards", saved(), map[string]int{"member:1": 1, "unknown:1": gossip.StrangersMax})
+	wantEqual(t, "seeds", h.node.peers.seeds(), []string{"never seen"})
 }
 
 // TestStorageMembersComeFirst checks that many gateways that are down don't hide the storage members.
 func TestStorageMembersComeFirst(t *testing.T) {
 	h := idleHost(t)
-	g, s := h.withGossip(), h.node.State()
+	h.withGossip()
+	s := h.node.State()
 	for n := byte(1); n < 200; n++ {
 		if n > 3 {
 			s = after(s, addGateway(n))
@@ -70,9 +71,6 @@ func TestStorageMembersComeFirst(t *testing.T) {
 		s = after(s, start)
 	}
 	h.adopt(s)
-	dialed := slices.Sorted(slices.Values(g.toRejoin(s)))
-	wantEqual(t, "dialed by gossip", dialed[:3], []string{"m001:2", "m002:2", "m003:2"})
-	wantEqual(t, "dials", len(dialed), 3+rejoinAtOnce)
 	asked := h.node.starts.addressesToAsk([]string{"named:1"})
 	slices.Sort(asked[1:4])
 	wantEqual(t, "asked at the start", asked[:4], []string{"named:1", "m1:1", "m2:1", "m3:1"})

@@ -27,7 +27,7 @@ func isGatewayIn(s *state.State, id ring.MemberID) bool {
 func (n *Node) answerAsGateway() callResponse {
 	a := callResponse{IsGateway: true}
 	if g := n.peers.gossip.Load(); g != nil {
-		a.Gossip = g.liveAddresses()
+		a.Gossip = g.LiveAddresses()
 	}
 	return a
 }

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ringd/ringd/cluster/gossipwire"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/event"
 )
@@ -33,7 +32,7 @@ type MemberKeys struct {
 }
 
 // keyring returns the keys with which this member gossips now.
-func (b *nodeBase) keyring() gossipwire.Keyring {
+func (b *nodeBase) keyring() [][]byte {
 	return b.State().GossipKeys.Keyring(b.config.GossipKey)
 }
 

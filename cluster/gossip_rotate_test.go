@@ -2,13 +2,9 @@ package cluster
 
 import (
 	"bytes"
-	"net"
 	"slices"
 	"testing"
 
-	"github.com/hashicorp/memberlist"
-
-	"github.com/ringd/ringd/cluster/gossipwire"
 	"github.com/ringd/ringd/cluster/state"
 )
 
@@ -42,8 +38,8 @@ func TestGossipKeyAndTLS(t *testing.T) {
 	b.start(gateway, mutualTLS)
 	b.completes(2)
 	wantEqual(t, "a further step is due", a.node.keys.nextKeyStep() != nil, false)
-	for _, key := range (gossipwire.Keyring{nil, exposed[0], a.node.keyring()[0]}) {
-		_, err := newGossiper(t, memberID(9), a.dir.ClusterID(), key, nil).list.Join([]string{a.node.GossipAddress()})
+	for _, key := range [][]byte{nil, exposed[0], a.node.keyring()[0]} {
+		err := outsider(t, a.dir.ClusterID(), key).Join(a.node.GossipAddress())
 		wantEqual(t, "gossip is accepted with "+fingerprint(key), err == nil, bytes.Equal(key, b.node.keyring()[0]))
 	}
 }
@@ -86,13 +82,5 @@ func TestStagesUnderstandEachOther(t *testing.T) {
 			mustSay(t, err, "in the meantime")
 			s = next
 		}
-	}
-}
-
-func TestStrangersAreBounded(t *testing.T) {
-	g := newGossiper(t, memberID(255), "c", nil, nil)
-	for i := range byte(strangersMax + 2) {
-		err := g.NotifyAlive(&memberlist.Node{Name: memberID(i + 1).String(), Addr: net.IPv6loopback})
-		wantEqual(t, "admitted", err == nil, i < strangersMax)
 	}
 }

@@ -32,6 +32,8 @@ type host struct {
 	node      *Node
 	dir       *datadir.Dir
 	transport *fakeTransport
+	// memberlist has the delegates of the member's gossip, through which a test can play memberlist.
+	memberlist *memberlist.Config
 	// change receives a value after each change that OnChange reports. It has room for one.
 	change chan struct{}
 }
@@ -53,6 +55,7 @@ func (h *host) prepare(change ...func(*Config)) error {
 		Role: state.RoleStorage, WireVersion: 5, Capabilities: state.ReleaseCapabilities,
 		Partitions: 16, Replicas: 3, Logger: slog.New(slog.DiscardHandler), heartbeat: 200 * time.Millisecond,
 		tuneGossip: func(m *memberlist.Config) {
+			h.memberlist = m
 			m.ProbeInterval, m.ProbeTimeout, m.GossipInterval = 200*time.Millisecond, 100*time.Millisecond, 20*time.Millisecond
 		},
 	}

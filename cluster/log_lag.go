@@ -2,10 +2,10 @@ package cluster
 
 import (
 	"cmp"
-	"maps"
 	"sync/atomic"
 	"time"
 
+	"github.com/ringd/ringd/cluster/gossip"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/ring"
 )
@@ -82,7 +82,7 @@ func (w *logLagMonitor) watchLogs() {
 			// A leader whose disk hangs can't commit anything, but raft would go on sending heartbeats.
 			l.streams.pause(l.entries.hangs(cmp.Or(w.config.hangsAfter, hangsAfter)))
 		}
-		versions := g.versions()
+		versions := g.Versions()
 		own, takesPart := w.consensus.logVersion()
 		if takesPart {
 			versions[w.id] = own
@@ -99,7 +99,7 @@ func (w *logLagMonitor) watchLogs() {
 		beginsOrEnds := (report == nil) != (reported == nil)
 		if beginsOrEnds || (report != nil && *report != *reported) {
 			reported = report
-			g.update(func(m *gossipMeta) { m.Version = report })
+			g.Update(func(m *gossip.Meta) { m.Version = report })
 		}
 	}
 }
@@ -124,15 +124,5 @@ func (n *Node) Behind() map[ring.MemberID]time.Duration {
 			}
 		}
 	}
-	return out
-}
-
-// versions returns the log version that each other live member has last gossiped.
-func (g *gossip) versions() map[ring.MemberID]uint64 {
-	alive := g.alive()
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	out := maps.Clone(g.mu.versions)
-	maps.DeleteFunc(out, func(id ring.MemberID, _ uint64) bool { return !alive[id] })
 	return out
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/datadir"
+	"github.com/ringd/ringd/cluster/internal/liblog"
 	"github.com/ringd/ringd/internal/base/durable"
 	"github.com/ringd/ringd/internal/base/event"
 )
@@ -31,7 +32,7 @@ func newLogStorage(b *nodeBase, name string) (*logStorage, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("creating the log directory: %w", err)
 	}
-	files, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, newHclog(b.log))
+	files, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, liblog.ForRaft(b.log))
 	if err != nil {
 		return nil, err
 	}

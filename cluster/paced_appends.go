@@ -66,7 +66,7 @@ func (cs *consensus) delayDial(ctx context.Context, id ring.MemberID) {
 		return
 	}
 	clock.Sleep(ctx, rand.N(spreadPauses*pause))
-	for i := 0; i < unseenPauses && !cs.peers.gossip.Load().sees(id); i++ {
+	for i := 0; i < unseenPauses && !cs.peers.gossip.Load().Sees(id); i++ {
 		clock.Sleep(ctx, clock.UntilTick(pause))
 	}
 }

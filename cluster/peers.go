@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/datadir"
+	"github.com/ringd/ringd/cluster/gossip"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
@@ -24,7 +25,7 @@ const seedsMax = 256
 type peerDirectory struct {
 	*nodeBase
 	// gossip is nil until peerDirectory.open has run. Calls from other members may arrive before that.
-	gossip atomic.Pointer[gossip]
+	gossip atomic.Pointer[gossip.Gossip]
 	// roles returns the members' roles in raft.
 	roles func() map[ring.MemberID]string
 	// savePaused is true while saving the peers' addresses is postponed; see pauseSaving.
@@ -43,30 +44,29 @@ func (ps *peerDirectory) open(starts uint64) error {
 		// The cluster state and --join have addresses too, and gossip fills the file again.
 		event.FileDamaged.Report(ps.log, "error", err)
 	}
-	g, err := startGossip(gossipConfig{
-		self:         ps.id,
-		clusterID:    ps.config.Dir.ClusterID(),
-		bind:         ps.config.Gossip,
-		advertise:    ps.config.GossipAdvertise,
-		keys:         ps.keyring,
-		countsClock:  ps.countsClockOf,
-		isMember:     ps.isMember,
-		isUnrecorded: ps.isUnrecordedAddress,
-		admit:        ps.config.GossipConn,
-		known:        known,
-		log:          ps.log,
-		changed:      ps.notify,
-		seeds:        ps.seeds,
-		local: gossipMeta{
-			Format:   metaFormat,
+	g, err := gossip.Start(gossip.Config{
+		Self:         ps.id,
+		ClusterID:    ps.config.Dir.ClusterID(),
+		Bind:         ps.config.Gossip,
+		Advertise:    ps.config.GossipAdvertise,
+		Keys:         ps.keyring,
+		CountsClock:  ps.countsClockOf,
+		IsMember:     ps.isMember,
+		IsUnrecorded: ps.isUnrecordedAddress,
+		Admit:        ps.config.GossipConn,
+		Known:        known,
+		Log:          ps.log,
+		Changed:      ps.notify,
+		Seeds:        ps.seeds,
+		Local: gossip.Meta{
 			GRPC:     ps.config.GRPC,
 			HTTP:     ps.config.HTTP,
 			Starts:   starts,
 			Release:  ps.release(),
 			Sentinel: ps.config.Sentinel,
 		},
-		tune:    ps.config.tuneGossip,
-		members: len(ps.State().Members),
+		Tune:    ps.config.tuneGossip,
+		Members: len(ps.State().Members),
 	})
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func (ps *peerDirectory) open(starts uint64) error {
 
 // start begins to look for the other members, and to report changes. Call it after ps.open.
 func (ps *peerDirectory) start() {
-	ps.running.Go(func() { ps.gossip.Load().rejoin(ps.ctx, ps.State) })
+	ps.running.Go(func() { ps.gossip.Load().Rejoin(ps.ctx, ps.State) })
 	ps.running.Go(ps.findMembers)
 	ps.running.Go(func() { ps.watchChanges(ps.save) })
 }
@@ -85,7 +85,7 @@ func (ps *peerDirectory) start() {
 // stop announces that this member is stopping, and shuts gossip down.
 func (ps *peerDirectory) stop() {
 	if g := ps.gossip.Load(); g != nil {
-		g.close()
+		g.Close()
 	}
 }
 
@@ -96,13 +96,13 @@ func (ps *peerDirectory) save() {
 		return
 	}
 	g := ps.gossip.Load()
-	if peers := g.changedPeers(); peers != nil {
+	if peers := g.ChangedPeers(); peers != nil {
 		if len(peers) > askedMax {
 			ps.pauseSaving()
 		}
 		if err := ps.config.Dir.SetPeers(peers); err != nil {
 			event.AddressesUnsaved.Report(ps.log, "error", err)
-			g.setPeersChanged()
+			g.SetPeersChanged()
 		}
 	}
 }
@@ -127,8 +127,8 @@ func (n *Node) Resolve(id ring.MemberID) (string, bool) { return n.peers.resolve
 func (ps *peerDirectory) resolve(id ring.MemberID) (string, bool) {
 	var seen datadir.Peer
 	if g := ps.gossip.Load(); g != nil {
-		seen, _ = g.peer(id)
-		if seen.GRPC != "" && g.sees(id) {
+		seen, _ = g.Peer(id)
+		if seen.GRPC != "" && g.Sees(id) {
 			return seen.GRPC, true
 		}
 	}
@@ -164,7 +164,7 @@ func (n *Node) Alive() map[ring.MemberID]bool { return n.peers.alive() }
 
 func (ps *peerDirectory) alive() map[ring.MemberID]bool {
 	if g := ps.gossip.Load(); g != nil {
-		return g.alive()
+		return g.Alive()
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func (ps *peerDirectory) alive() map[ring.MemberID]bool {
 // Clocks compares this member's clock with those of the members that it sees.
 func (n *Node) Clocks() clock.Verdict {
 	if g := n.peers.gossip.Load(); g != nil {
-		return g.clocks.Judge(clock.Now())
+		return g.Clocks().Judge(clock.Now())
 	}
 	return new(clock.PeerClocks).Judge(clock.Now())
 }
@@ -180,7 +180,7 @@ func (n *Node) Clocks() clock.Verdict {
 // GossipAddress returns the address of this member's gossip. It is empty before Start.
 func (n *Node) GossipAddress() string {
 	if g := n.peers.gossip.Load(); g != nil {
-		return g.address()
+		return g.Address()
 	}
 	return ""
 }
@@ -286,4 +286,24 @@ func (ps *peerDirectory) storageMembers() []ring.MemberID {
 	}
 	slices.SortStableFunc(ids, func(a, b ring.MemberID) int { return cmp.Compare(down(a), down(b)) })
 	return ids[:min(len(ids), votersMax)]
+}
+
+// isMember reports whether id is a current or former member, according to the cluster state.
+func (b *nodeBase) isMember(id ring.MemberID) bool {
+	s := b.State()
+	_, ok := s.Members[id]
+	return ok || s.Removed[id]
+}
+
+// forgetDeparted removes the addresses of the members that have left the cluster. Seeds at which
+// gossip has seen a member are removed too: they are now that member's address, and go with it.
+func (ps *peerDirectory) forgetDeparted() {
+	g := ps.gossip.Load()
+	ps.mu.Lock()
+	if len(ps.mu.named) > 0 {
+		seen := g.LiveAddresses()
+		ps.mu.named = slices.DeleteFunc(ps.mu.named, func(addr string) bool { return slices.Contains(seen, addr) })
+	}
+	ps.mu.Unlock()
+	g.ForgetDeparted(ps.State(), ps.roles())
 }

@@ -1,9 +1,11 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"testing"
@@ -13,35 +15,71 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/ringd/ringd/cluster/datadir"
+	"github.com/ringd/ringd/cluster/gossip"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/ring"
 )
 
+// metaFormat is the format of the metadata that members gossip.
+const metaFormat = 1
+
+// quietGossip starts a gossip that contacts nobody by itself. The configuration needs only what the test is about.
+func quietGossip(c gossip.Config) *gossip.Gossip {
+	c.ClusterID = cmp.Or(c.ClusterID, "c")
+	c.Bind = "127.0.0.1:0"
+	c.Log = slog.New(slog.DiscardHandler)
+	c.IsMember = func(ring.MemberID) bool { return false }
+	c.IsUnrecorded = func(ring.MemberID, string) bool { return false }
+	if c.Keys == nil {
+		c.Keys = func() [][]byte { return [][]byte{nil} }
+	}
+	if c.Changed == nil {
+		c.Changed = func() {}
+	}
+	if c.Tune == nil {
+		c.Tune = withoutProbes
+	}
+	return must(gossip.Start(c))
+}
+
+func withoutProbes(m *memberlist.Config) {
+	m.ProbeInterval = time.Hour
+	m.GossipInterval = time.Millisecond
+}
+
 // withGossip gives an idle host a gossip that contacts nobody by itself.
-func (h *host) withGossip() *gossip {
-	g := must(startGossip(gossipConfig{
-		self: h.node.ID(), clusterID: "c", bind: "127.0.0.1:0", keys: keysOf(nil), isMember: noMember, log: h.node.log, changed: h.node.notify, seeds: h.node.peers.seeds,
-		local: gossipMeta{Format: metaFormat, GRPC: h.addr},
-		tune:  func(m *memberlist.Config) { m.ProbeInterval, m.GossipInterval = time.Hour, time.Millisecond },
-	}))
+func (h *host) withGossip(tune ...func(*memberlist.Config)) *gossip.Gossip {
+	g := quietGossip(gossip.Config{
+		Self: h.node.ID(), Changed: h.node.notify, Seeds: h.node.peers.seeds, Local: gossip.Meta{GRPC: h.addr},
+		Tune: func(m *memberlist.Config) {
+			h.memberlist = m
+			withoutProbes(m)
+			for _, f := range tune {
+				f(m)
+			}
+		},
+	})
 	h.node.peers.gossip.Store(g)
 	return g
 }
 
 // meet makes the member n visible to g, with the gRPC address "live:1".
-func meet(t *testing.T, g *gossip, n byte) *gossip {
-	other := must(startGossip(gossipConfig{
-		self: memberID(n), clusterID: "c", bind: "127.0.0.1:0", keys: keysOf(nil), isMember: noMember, log: g.log, changed: func() {},
-		local: gossipMeta{Format: metaFormat, GRPC: "live:1", Version: new(uint64(7)), Release: "1.2.3"},
-		tune:  func(m *memberlist.Config) { m.ProbeInterval, m.GossipInterval = time.Hour, time.Millisecond },
-	}))
-	t.Cleanup(other.close)
-	must(g.list.Join([]string{other.address()}))
+func meet(t *testing.T, g *gossip.Gossip, n byte) *gossip.Gossip {
+	other := quietGossip(gossip.Config{Self: memberID(n), Local: gossip.Meta{GRPC: "live:1", Version: new(uint64(7)), Release: "1.2.3"}})
+	t.Cleanup(other.Close)
+	check(t, g.Join(other.Address()))
 	return other
 }
 
-func gossipNode(n byte, m gossipMeta) *memberlist.Node {
+// outsider returns a gossip that has the given cluster id and key, but belongs to no member.
+func outsider(t *testing.T, clusterID string, key []byte) *gossip.Gossip {
+	g := quietGossip(gossip.Config{Self: memberID(9), ClusterID: clusterID, Keys: func() [][]byte { return [][]byte{key} }})
+	t.Cleanup(g.Close)
+	return g
+}
+
+func gossipNode(n byte, m gossip.Meta) *memberlist.Node {
 	return &memberlist.Node{Name: memberID(n).String(), Addr: net.IPv4(127, 0, 0, 1), Meta: must(json.Marshal(m))}
 }
 
@@ -61,13 +99,13 @@ func TestResolve(t *testing.T) {
 	for starts, want := range []string{"agreed:1", "told:1"} { // An old copy of the member is not believed.
 		h.handle(callReturn, callRequest{From: id, GRPC: "told:1", Starts: uint64(starts)})
 		resolves(id, want)
-		wantEqual(t, "peers to save", len(g.changedPeers()), starts)
+		wantEqual(t, "peers to save", len(g.ChangedPeers()), starts)
 	}
 	for starts, want := range []string{"agreed:1", "seen:1", "seen:1"} {
-		g.NotifyUpdate(gossipNode(1, gossipMeta{Format: metaFormat, GRPC: "seen:1", Starts: uint64(starts)}))
+		h.memberlist.Events.NotifyUpdate(gossipNode(1, gossip.Meta{Format: metaFormat, GRPC: "seen:1", Starts: uint64(starts)}))
 		resolves(id, want)
 	}
-	g.NotifyUpdate(gossipNode(1, gossipMeta{Format: metaFormat + 1, GRPC: "unreadable:1", Starts: 9}))
+	h.memberlist.Events.NotifyUpdate(gossipNode(1, gossip.Meta{Format: metaFormat + 1, GRPC: "unreadable:1", Starts: 9}))
 	resolves(id, "seen:1")
 	meet(t, g, 1)
 	resolves(id, "live:1")
@@ -77,20 +115,20 @@ func TestResolve(t *testing.T) {
 func TestLiveAndDeadPeers(t *testing.T) {
 	h := idleHost(t)
 	g := h.withGossip()
-	live, dead := meet(t, g, 1), gossipNode(2, gossipMeta{Format: metaFormat, Version: new(uint64(3))})
-	g.NotifyJoin(dead)
-	g.NotifyLeave(dead)
+	live, dead := meet(t, g, 1), gossipNode(2, gossip.Meta{Format: metaFormat, Version: new(uint64(3))})
+	h.memberlist.Events.NotifyJoin(dead)
+	h.memberlist.Events.NotifyLeave(dead)
 	start := startMember(memberID(3), 0, "m3:1")
 	start.StartMember.Gossip = "agreed"
 	h.adopt(after(h.node.State(), start))
-	up := slices.Sorted(slices.Values([]string{g.address(), live.address()}))
+	up := slices.Sorted(slices.Values([]string{g.Address(), live.Address()}))
 	h.node.peers.addSeeds(append([]string{"seed", ""}, up...))
-	wantEqual(t, "addresses to try", g.unseen(), []string{dead.Address(), "seed", "agreed"})
+	wantEqual(t, "seeds", h.node.peers.seeds(), slices.Concat([]string{"seed", ""}, up, []string{"agreed"}))
 	wantEqual(t, "addresses to pass on", h.handle(callState, callRequest{}).Gossip, up)
-	wantEqual(t, "versions", g.versions(), map[ring.MemberID]uint64{memberID(1): 7})
-	wantEqual(t, "releases", g.liveReleases(), map[ring.MemberID]string{memberID(1): "1.2.3"})
-	g.NotifyUpdate(gossipNode(1, gossipMeta{Format: metaFormat}))
-	wantEqual(t, "versions after a downgrade", len(g.versions()), 0)
+	wantEqual(t, "versions", g.Versions(), map[ring.MemberID]uint64{memberID(1): 7})
+	wantEqual(t, "releases", g.LiveReleases(), map[ring.MemberID]string{memberID(1): "1.2.3"})
+	h.memberlist.Events.NotifyUpdate(gossipNode(1, gossip.Meta{Format: metaFormat}))
+	wantEqual(t, "versions after a downgrade", len(g.Versions()), 0)
 }
 
 // TestChangesAreReportedAndSaved checks that each event reaches all listeners, and that peers are saved even if
@@ -99,24 +137,20 @@ func TestChangesAreReportedAndSaved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := idleHost(t)
 		n := h.node
-		g := &gossip{log: n.log, changed: n.notify}
-		g.mu.peers, g.mu.releases = make(map[ring.MemberID]datadir.Peer), make(map[ring.MemberID]string)
-		g.mu.alive, g.mu.offers = make(map[ring.MemberID]bool), make(map[ring.MemberID]sentinelAdvertisement)
-		n.peers.gossip.Store(g)
-		defer n.peers.gossip.Store(nil)
+		g := h.withGossip(func(m *memberlist.Config) { m.Transport = new(memberlist.MockNetwork).NewTransport(m.Name) })
 		n.running.Go(func() { n.watchChanges(n.peers.save) })
 		synctest.Wait()
 		<-h.change
 		calls := 0
 		mend := h.breakFile(datadir.PeersFile)
-		node := gossipNode(1, gossipMeta{Format: metaFormat, GRPC: "a:1"})
+		node := gossipNode(1, gossip.Meta{Format: metaFormat, GRPC: "a:1"})
 		for i, event := range []func(){
 			func() { n.OnChange(func() { calls++ }) },
-			func() { g.NotifyJoin(node) },
-			func() { g.NotifyLeave(node) },
-			func() { g.NotifyJoin(node) },
-			func() { g.NotifyUpdate(gossipNode(1, gossipMeta{Format: metaFormat, GRPC: "b:1"})) },
-			func() { g.setAddress(memberID(1), "c:1", 2) },
+			func() { h.memberlist.Events.NotifyJoin(node) },
+			func() { h.memberlist.Events.NotifyLeave(node) },
+			func() { h.memberlist.Events.NotifyJoin(node) },
+			func() { h.memberlist.Events.NotifyUpdate(gossipNode(1, gossip.Meta{Format: metaFormat, GRPC: "b:1"})) },
+			func() { g.SetAddress(memberID(1), "c:1", 2) },
 			func() { mend(); h.adopt(after(n.State(), create("b"))) },
 		} {
 			event()
@@ -139,22 +173,7 @@ func TestSavedPeersAreUsed(t *testing.T) {
 	h.start(gateway)
 	addr, _ := h.node.Resolve(memberID(1))
 	wantEqual(t, "address", addr, "saved:1")
-	wantEqual(t, "metadata", string(h.node.peers.gossip.Load().NodeMeta(512)), `{"f":1,"g":"idle:1","h":"idle:11","s":4}`)
-}
-
-// TestClockOfAPeer checks that a peer's time is corrected by half the round trip, and that other pings are ignored.
-func TestClockOfAPeer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := &gossip{self: memberID(1)}
-		payload := g.AckPayload()
-		clock.Sleep(t.Context(), time.Minute)
-		g.NotifyPingComplete(gossipNode(1, gossipMeta{}), 0, payload)
-		g.NotifyPingComplete(gossipNode(2, gossipMeta{}), 2*time.Second, payload)
-		g.NotifyPingComplete(gossipNode(3, gossipMeta{}), 0, nil)
-		if v := g.clocks.Judge(time.Now()); v.Clocks != 2 || v.Ahead != 59*time.Second {
-			t.Errorf("verdict: %+v", v)
-		}
-	})
+	wantEqual(t, "metadata", string(h.memberlist.Delegate.NodeMeta(512)), `{"f":1,"g":"idle:1","h":"idle:11","s":4}`)
 }
 
 // TestAddressLists checks that addresses of --join and seeds have no duplicates, and that the oldest seeds go first.

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
+	"github.com/ringd/ringd/cluster/internal/liblog"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -72,7 +73,7 @@ func startRaft(cs *consensus, name string, begin bool) (_ *raftLog, err error) {
 			err = errors.Join(fmt.Errorf("raft: %w", err), l.close())
 		}
 	}()
-	logger := newHclog(cs.log)
+	logger := liblog.ForRaft(cs.log)
 	snapshots := storage.snapshots
 	l.terms, err = openStableStore(store, cs.fail)
 	if err != nil {

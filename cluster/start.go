@@ -11,6 +11,7 @@ import (
 	"uuid"
 
 	"github.com/ringd/ringd/cluster/datadir"
+	"github.com/ringd/ringd/cluster/gossip"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
@@ -265,7 +266,7 @@ func (sc *startRecorder) saveStarts(record state.StartRecord) error {
 	}
 	sc.count.Store(record.Count)
 	if g := sc.peers.gossip.Load(); g != nil && record.Count != before.Count {
-		g.update(func(m *gossipMeta) {
+		g.Update(func(m *gossip.Meta) {
 			m.Starts = record.Count
 			m.Counted = true
 		})
@@ -325,7 +326,7 @@ func (sc *startRecorder) proposeStart(record state.StartRecord) error {
 		Before:       record.Count,
 		Nonce:        record.Nonce,
 		GRPC:         sc.config.GRPC,
-		Gossip:       sc.peers.gossip.Load().address(),
+		Gossip:       sc.peers.gossip.Load().Address(),
 		HTTP:         sc.config.HTTP,
 		Zone:         sc.config.Zone,
 		Weight:       sc.config.Weight,

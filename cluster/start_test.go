@@ -69,6 +69,7 @@ func TestReturnLearns(t *testing.T) {
 func TestStartIsCountedOnce(t *testing.T) {
 	t.Parallel()
 	key, accepted := []byte("0123456789abcdef"), make(chan bool, 1)
+	var delegate memberlist.Delegate
 	h := idleHost(t, gateway, func(c *Config) {
 		c.Zone, c.Weight, c.GossipKey, c.GossipAdvertise = "east", 7, key, "127.0.0.1"
 		c.GossipConn = func(net.Conn) {
@@ -79,6 +80,7 @@ func TestStartIsCountedOnce(t *testing.T) {
 		}
 		c.tuneGossip = func(m *memberlist.Config) {
 			wantEqual(t, "gossip's address", m.AdvertiseAddr, "127.0.0.1")
+			delegate = m.Delegate
 		}
 	})
 	joined := h.node.State().Members[h.node.ID()]
@@ -105,8 +107,8 @@ func TestStartIsCountedOnce(t *testing.T) {
 	want.Starts, want.Gossip = 1, h.node.GossipAddress()
 	wantEqual(t, "the member after its start", h.node.State().Members[want.ID], want)
 	wantEqual(t, "record", h.dir.Starts(), state.StartRecord{Count: 1})
-	wantEqual(t, "metadata", string(h.node.peers.gossip.Load().NodeMeta(512)), `{"f":1,"g":"idle:1","h":"idle:11","s":1,"c":true}`)
-	_, err := newGossiper(t, memberID(9), h.dir.ClusterID(), key, nil).list.Join([]string{want.Gossip})
+	wantEqual(t, "metadata", string(delegate.NodeMeta(512)), `{"f":1,"g":"idle:1","h":"idle:11","s":1,"c":true}`)
+	err := outsider(t, h.dir.ClusterID(), key).Join(want.Gossip)
 	wantEqual(t, "gossip with the key and the cluster's id", err, nil)
 	select {
 	case <-accepted:

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -56,20 +55,11 @@ func (n *Node) Status() Status {
 		s.Applied = l.raft.AppliedIndex()
 	}
 	if g := n.peers.gossip.Load(); g != nil {
-		s.GossipHealth = g.list.GetHealthScore()
-		s.Releases = g.liveReleases()
+		s.GossipHealth = g.HealthScore()
+		s.Releases = g.LiveReleases()
 	}
 	s.Releases[n.id] = n.release()
 	return s
-}
-
-func (g *gossip) liveReleases() map[ring.MemberID]string {
-	alive := g.alive()
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	out := maps.Clone(g.mu.releases)
-	maps.DeleteFunc(out, func(id ring.MemberID, _ string) bool { return !alive[id] })
-	return out
 }
 
 // ErrNoQueries is returned by Query if the other member runs, but does not know such calls.

@@ -243,7 +243,7 @@ var coreRows = []row{
 	{
 		folder: "cluster", clock: true,
 		why:     "cluster agrees on members, ring and bucket types; it knows neither the data nor the client's protocol, and its transport is handed to it",
-		within:  []string{"cluster/gossipwire", "cluster/internal/boltfile", "cluster/state", "cluster/account", "ring/...", "replica", "cluster/datadir", "internal/base/clock", "internal/base/durable", "internal/base/event", "internal/base/version"},
+		within:  []string{"cluster/gossip", "cluster/internal/liblog", "cluster/internal/boltfile", "cluster/state", "cluster/account", "ring/...", "replica", "cluster/datadir", "internal/base/clock", "internal/base/durable", "internal/base/event", "internal/base/version"},
 		outside: []string{memberlist, raft, raftBolt, bbolt, hclog},
 	},
 	{
@@ -262,7 +262,19 @@ var coreRows = []row{
 		within: []string{"replica"},
 	},
 	{
-		folder:  "cluster/gossipwire",
+		folder: "cluster/gossip", clock: true,
+		why:     "gossip tells which members are up, and knows nothing of raft or of the calls between members",
+		within:  []string{"cluster/gossip/internal/gossipwire", "cluster/internal/liblog", "cluster/datadir", "cluster/state", "ring", "internal/base/clock", "internal/base/event"},
+		outside: []string{memberlist},
+	},
+	{
+		folder:  "cluster/internal/liblog",
+		why:     "liblog only turns the log lines of two libraries into events",
+		within:  []string{"internal/base/event"},
+		outside: []string{hclog},
+	},
+	{
+		folder:  "cluster/gossip/internal/gossipwire",
 		why:     "gossipwire encrypts and checks the messages of memberlist, and does not know where its keys come from",
 		within:  []string{"internal/base/wrongport"},
 		outside: []string{memberlist},

@@ -1,4 +1,4 @@
-package cluster
+package gossip
 
 import (
 	"encoding/json"
@@ -13,8 +13,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// gossipMeta is the metadata that a member gossips about itself. Its encoded form must fit into 512 bytes.
-type gossipMeta struct {
+// Meta is the metadata that a member gossips about itself. Its encoded form must fit into 512 bytes.
+type Meta struct {
 	Format int    `json:"f"`
 	GRPC   string `json:"g"`
 	HTTP   string `json:"h"`
@@ -22,8 +22,7 @@ type gossipMeta struct {
 	// Counted is true if Starts has risen in this process, and so is not just what its directory says.
 	Counted bool `json:"c,omitempty"`
 	// Version is the version of the cluster state that the member's raft log has reached. Gateways
-	// omit it. A raft non-voter sends it only while its log is stuck:
-	// see logLagMonitor.watchLogs.
+	// omit it. A raft non-voter sends it only while its log is stuck.
 	Version *uint64 `json:"v,omitempty"`
 	// Release is the version of the member's program.
 	Release string `json:"r,omitempty"`
@@ -32,21 +31,24 @@ type gossipMeta struct {
 	Sentinel string `json:"n,omitempty"`
 	// Offer is set while the member is available as a server for Redis Sentinel clients. It is the
 	// first field to be omitted if the metadata is too large.
-	Offer sentinelAdvertisement `json:"o,omitzero"`
+	Offer Offer `json:"o,omitzero"`
 }
 
 const metaFormat = 1
 
+// delegate receives memberlist's calls for a Gossip.
+type delegate struct{ *Gossip }
+
 var (
-	_ memberlist.Delegate      = (*gossip)(nil)
-	_ memberlist.EventDelegate = (*gossip)(nil)
-	_ memberlist.PingDelegate  = (*gossip)(nil)
+	_ memberlist.Delegate      = delegate{}
+	_ memberlist.EventDelegate = delegate{}
+	_ memberlist.PingDelegate  = delegate{}
 )
 
 // record stores a node's metadata. It reports whether the member's addresses or start count have changed.
-func (g *gossip) record(n *memberlist.Node) (changed bool) {
+func (g *Gossip) record(n *memberlist.Node) (changed bool) {
 	id, err := ring.ParseMemberID(n.Name)
-	var m gossipMeta
+	var m Meta
 	if err == nil {
 		err = json.Unmarshal(n.Meta, &m)
 	}
@@ -78,13 +80,13 @@ func (g *gossip) record(n *memberlist.Node) (changed bool) {
 }
 
 // NotifyJoin implements memberlist.EventDelegate.
-func (g *gossip) NotifyJoin(n *memberlist.Node) {
+func (g delegate) NotifyJoin(n *memberlist.Node) {
 	g.record(n)
 	g.setAlive(n, true)
 }
 
 // setAlive records whether the node n is up.
-func (g *gossip) setAlive(n *memberlist.Node, isAlive bool) {
+func (g *Gossip) setAlive(n *memberlist.Node, isAlive bool) {
 	id, err := ring.ParseMemberID(n.Name)
 	if err != nil {
 		return
@@ -100,22 +102,22 @@ func (g *gossip) setAlive(n *memberlist.Node, isAlive bool) {
 }
 
 // NotifyUpdate implements memberlist.EventDelegate.
-func (g *gossip) NotifyUpdate(n *memberlist.Node) {
+func (g delegate) NotifyUpdate(n *memberlist.Node) {
 	if g.record(n) {
 		g.changed()
 	}
 }
 
 // NotifyLeave implements memberlist.EventDelegate.
-func (g *gossip) NotifyLeave(n *memberlist.Node) { g.setAlive(n, false) }
+func (g delegate) NotifyLeave(n *memberlist.Node) { g.setAlive(n, false) }
 
 // NodeMeta implements memberlist.Delegate.
-func (g *gossip) NodeMeta(limit int) []byte {
+func (g delegate) NodeMeta(limit int) []byte {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	b, err := json.Marshal(g.mu.local)
 	if len(b) > limit {
-		g.mu.local.Offer = sentinelAdvertisement{}
+		g.mu.local.Offer = Offer{}
 		b, err = json.Marshal(g.mu.local)
 	}
 	if len(b) > limit {
@@ -131,12 +133,12 @@ func (g *gossip) NodeMeta(limit int) []byte {
 
 // AckPayload implements memberlist.PingDelegate. The payload is the time by this member's clock, in Unix
 // milliseconds.
-func (g *gossip) AckPayload() []byte {
+func (g delegate) AckPayload() []byte {
 	return strconv.AppendInt(nil, clock.Now().UnixMilli(), 10)
 }
 
 // NotifyPingComplete implements memberlist.PingDelegate.
-func (g *gossip) NotifyPingComplete(other *memberlist.Node, rtt time.Duration, payload []byte) {
+func (g delegate) NotifyPingComplete(other *memberlist.Node, rtt time.Duration, payload []byte) {
 	if millis, err := strconv.ParseInt(string(payload), 10, 64); err == nil && other.Name != g.self.String() {
 		g.clocks.Note(other.Name, time.UnixMilli(millis).Add(rtt/2), clock.Now())
 	}
@@ -144,13 +146,13 @@ func (g *gossip) NotifyPingComplete(other *memberlist.Node, rtt time.Duration, p
 
 // NotifyMsg implements memberlist.Delegate. It does nothing, because ringd sends no user messages
 // or user state through memberlist.
-func (g *gossip) NotifyMsg([]byte) {}
+func (g delegate) NotifyMsg([]byte) {}
 
 // GetBroadcasts implements memberlist.Delegate.
-func (g *gossip) GetBroadcasts(int, int) [][]byte { return nil }
+func (g delegate) GetBroadcasts(int, int) [][]byte { return nil }
 
 // LocalState implements memberlist.Delegate.
-func (g *gossip) LocalState(bool) []byte { return nil }
+func (g delegate) LocalState(bool) []byte { return nil }
 
 // MergeRemoteState implements memberlist.Delegate.
-func (g *gossip) MergeRemoteState([]byte, bool) {}
+func (g delegate) MergeRemoteState([]byte, bool) {}

@@ -1,6 +1,10 @@
-package cluster
+// Package liblog classifies the lines that raft and memberlist log. A real error becomes an event. All
+// other lines are written at the debug level, including those that only say that another member is down:
+// the libraries repeat them several times a second, and the event MemberLost says the same once.
+package liblog
 
 import (
+	"log"
 	"log/slog"
 	"slices"
 	"strings"
@@ -9,10 +13,6 @@ import (
 
 	"github.com/ringd/ringd/internal/base/event"
 )
-
-// This file classifies the lines that raft and memberlist log. A real error becomes an event. All other
-// lines are written at the debug level, including those that only say that another member is down:
-// the libraries repeat them several times a second, and the event MemberLost says the same once.
 
 // raftRoutine lists the prefixes of raft errors that are expected whenever a member restarts or an
 // election is held.
@@ -37,9 +37,9 @@ func hasAnyPrefix(text string, prefixes []string) bool {
 	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(text, p) })
 }
 
-// newHclog returns a logger for raft.
-func newHclog(log *slog.Logger) hclog.Logger {
-	return hclog.New(&hclog.LoggerOptions{Output: raftLogAdapter{log}, Level: hclog.Info, DisableTime: true})
+// ForRaft returns a logger for raft.
+func ForRaft(to *slog.Logger) hclog.Logger {
+	return hclog.New(&hclog.LoggerOptions{Output: raftLogAdapter{to}, Level: hclog.Info, DisableTime: true})
 }
 
 // raftLogAdapter forwards raft's log lines, such as "[ERROR] failed to get log: index=7", to slog.
@@ -56,6 +56,9 @@ func (l raftLogAdapter) Write(line []byte) (int, error) {
 	}
 	return len(line), nil
 }
+
+// ForMemberlist returns a logger for memberlist.
+func ForMemberlist(to *slog.Logger) *log.Logger { return log.New(gossipLogAdapter{to}, "", 0) }
 
 // gossipLogAdapter forwards memberlist's log lines, such as "[ERR] memberlist: Failed to decode
 // ping", to slog.

@@ -1,4 +1,4 @@
-package cluster
+package gossip
 
 import (
 	"encoding/json"
@@ -9,21 +9,21 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/ringd/ringd/cluster/gossipwire"
+	"github.com/ringd/ringd/cluster/gossip/internal/gossipwire"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
 )
 
-// strangersMax limits how many nodes gossip admits that are not in this member's copy of the
+// StrangersMax limits how many nodes gossip admits that are not in this member's copy of the
 // cluster state. A member that has just joined is briefly such a node. If it is refused,
-// gossip.rejoin finds it later.
-const strangersMax = 64
+// Gossip.Rejoin finds it later.
+const StrangersMax = 64
 
-var _ memberlist.AliveDelegate = (*gossip)(nil)
+var _ memberlist.AliveDelegate = delegate{}
 
 // NotifyAlive implements memberlist.AliveDelegate. Memberlist ignores a node if the result is an
 // error. Without this check, each made-up name would be remembered and dialed forever.
-func (g *gossip) NotifyAlive(n *memberlist.Node) error {
+func (g delegate) NotifyAlive(n *memberlist.Node) error {
 	id, err := ring.ParseMemberID(n.Name)
 	switch {
 	case err != nil || id.String() != n.Name:
@@ -38,8 +38,8 @@ func (g *gossip) NotifyAlive(n *memberlist.Node) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	maps.DeleteFunc(g.mu.strangers, func(stranger ring.MemberID, _ bool) bool { return g.isMember(stranger) })
-	if !g.mu.strangers[id] && len(g.mu.strangers) >= strangersMax {
-		return fmt.Errorf("the node is not in the cluster state, and %d such nodes were admitted already", strangersMax)
+	if !g.mu.strangers[id] && len(g.mu.strangers) >= StrangersMax {
+		return fmt.Errorf("the node is not in the cluster state, and %d such nodes were admitted already", StrangersMax)
 	}
 	g.mu.strangers[id] = true
 	return nil
@@ -47,28 +47,21 @@ func (g *gossip) NotifyAlive(n *memberlist.Node) error {
 
 // isOfAnotherHistory reports whether a member claims a recorded start at an address of which this member
 // knows nothing. It may be one of several copies that have formed a cluster of their own, whose gossip a
-// gateway passes on. If this member's state only lags, gossip.rejoin finds the member later.
-func (g *gossip) isOfAnotherHistory(id ring.MemberID, n *memberlist.Node) bool {
-	var m gossipMeta
+// gateway passes on. If this member's state only lags, Gossip.Rejoin finds the member later.
+func (g *Gossip) isOfAnotherHistory(id ring.MemberID, n *memberlist.Node) bool {
+	var m Meta
 	if json.Unmarshal(n.Meta, &m) != nil || !m.Counted {
 		return false
 	}
-	known, _ := g.peer(id)
+	known, _ := g.Peer(id)
 	return known.GRPC != m.GRPC && g.isUnrecorded(id, m.GRPC)
 }
 
 // logRefusal logs why a message was dropped. Only a wrong key needs the attention of an operator.
-func (g *gossip) logRefusal(from net.Addr, reason error) {
+func (g *Gossip) logRefusal(from net.Addr, reason error) {
 	if !errors.Is(reason, gossipwire.ErrKey) {
 		g.log.Debug("gossip: a message was dropped", "from", from, "error", reason)
 		return
 	}
 	event.GossipKeyRefused.Report(g.log, "from", from, "error", reason)
-}
-
-// isMember reports whether id is a current or former member, according to the cluster state.
-func (b *nodeBase) isMember(id ring.MemberID) bool {
-	s := b.State()
-	_, ok := s.Members[id]
-	return ok || s.Removed[id]
 }

@@ -1,8 +1,7 @@
-package cluster
+package liblog
 
 import (
 	"errors"
-	"log"
 	"log/slog"
 	"slices"
 	"testing"
@@ -14,7 +13,7 @@ import (
 func TestErrorsOfLibrariesAreEvents(t *testing.T) {
 	bus := event.NewBus(slog.New(slog.DiscardHandler))
 	defer bus.Close()
-	raftLog, gossipLog := newHclog(bus.Logger()), log.New(gossipLogAdapter{bus.Logger()}, "", 0)
+	raftLog, gossipLog := ForRaft(bus.Logger()), ForMemberlist(bus.Logger())
 	raftLog.Info("entering follower state")
 	raftLog.Warn("heartbeat timeout reached, starting election")
 	raftLog.Error("failed to heartbeat to", "peer", "b")
