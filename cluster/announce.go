@@ -1,14 +1,10 @@
 package cluster
 
-import (
-	"context"
-
-	"github.com/hashicorp/raft"
-)
+import "context"
 
 // announceCommits runs until the node stops. After this member has committed a command as the
 // leader, it adds an empty entry to the log. Followers learn of a commit only with the next entry,
-// or when an idle leader resends its commit index (every raftCommit). The empty entry makes them
+// or when an idle leader resends its commit index. The empty entry makes them
 // apply the command immediately, even if that interval is long.
 //
 // It also adds an empty entry for the callers of confirmLead. All callers that are waiting at that
@@ -26,8 +22,7 @@ func (cs *consensus) announceCommits() {
 		for len(cs.unconfirmed) > 0 && len(waiting) < confirmsMax {
 			waiting = append(waiting, <-cs.unconfirmed)
 		}
-		log := cs.raft.Load()
-		err := log.ask(func() raft.Future { return log.raft.Barrier(callTimeout) })
+		err := cs.raft.Load().Barrier(callTimeout)
 		if err != nil {
 			cs.log.Debug("an empty entry was not added to the log", "error", err)
 		}

@@ -84,11 +84,7 @@ func (cs *consensus) propose(c state.Command) error {
 		}
 	}
 	log, before := cs.raft.Load(), cs.State()
-	var f raft.ApplyFuture
-	err = log.ask(func() raft.Future {
-		f = log.raft.Apply(b, callTimeout)
-		return f
-	})
+	response, err := log.Apply(b, callTimeout)
 	switch {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrEnqueueTimeout),
 		errors.Is(err, raft.ErrLeadershipTransferInProgress):
@@ -108,7 +104,7 @@ func (cs *consensus) propose(c state.Command) error {
 	if err := cs.checkAgainstLog(); err != nil {
 		return notFollowed(err)
 	}
-	return f.Response().(applyResult).err
+	return response.(applyResult).err
 }
 
 // forward sends a command to the leader, and adopts the resulting state.

@@ -6,8 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/raft"
-
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
 )
@@ -23,7 +22,7 @@ type consensus struct {
 	stuck func() map[ring.MemberID]time.Duration
 
 	// raft is nil until consensus.start has run. Calls from other members may arrive before that.
-	raft atomic.Pointer[raftLog]
+	raft atomic.Pointer[raftlog.Log]
 	// switching is held while the member switches to another raft log, as after a disaster recovery.
 	switching sync.Mutex
 	// rolesHeard holds the raft roles that a storage member last reported. Only a gateway uses it.
@@ -63,7 +62,7 @@ func (cs *consensus) stop() error {
 	cs.switching.Lock()
 	defer cs.switching.Unlock()
 	if l := cs.raft.Load(); l != nil {
-		return l.close()
+		return l.Close()
 	}
 	return nil
 }
@@ -77,8 +76,8 @@ func (cs *consensus) leaderAddr() string {
 
 // giveUpLead asks another voter to take over, if this member is the leader.
 func (cs *consensus) giveUpLead() {
-	if l := cs.raft.Load(); l != nil && l.raft.State() == raft.Leader {
-		if err := l.transferLead(); err != nil {
+	if l := cs.raft.Load(); l != nil {
+		if err := l.GiveUpLead(); err != nil {
 			cs.log.Debug("no other member has taken the lead", "error", err)
 		}
 	}

@@ -96,7 +96,7 @@ func converge(t *testing.T, hosts []*host, change string) {
 	}
 }
 
-func (h *host) takeSnapshot() { check(h.t, h.node.consensus.raft.Load().raft.Snapshot().Error()) }
+func (h *host) takeSnapshot() { check(h.t, h.node.consensus.raft.Load().Raft().Snapshot().Error()) }
 
 // TestFaultInEachFile harms one file of one member of three. The member must report the fault and recover,
 // or refuse to start and name the file.
@@ -117,7 +117,7 @@ func TestFaultInEachFile(t *testing.T) {
 			hosts := newCluster(t, newFakeNet(), 3)
 			h := hosts[0]
 			newest := func() string {
-				if all := must(h.node.consensus.raft.Load().storage.snapshots.List()); len(all) > 0 {
+				if all := h.snapshots(); len(all) > 0 {
 					return h.dir.Path(strings.Replace(pattern, "*", all[0].ID, 1))
 				}
 				return h.dir.Path(pattern)

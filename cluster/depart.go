@@ -51,7 +51,7 @@ func (d *removalWatcher) depart() {
 			since = clock.Now()
 			event.Departing.Report(d.log, "left", s.Left[d.id])
 		}
-		if _, in := d.consensus.raft.Load().roles()[d.id]; in && !d.hasMissedRemoval(s) {
+		if _, in := d.consensus.raft.Load().Roles()[d.id]; in && !d.hasMissedRemoval(s) {
 			if clock.Now().Sub(since) <= departWithin {
 				continue
 			}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -148,7 +149,7 @@ func TestLeaderLeaves(t *testing.T) {
 		handOver(t, leader, state.Change{Weight: 2}, heir.node.ID(), id)
 	}
 	handOver(t, leader, state.Change{Leave: true}, id, heir.node.ID())
-	if got := leader.node.Roles()[id]; !votes(got) {
+	if got := leader.node.Roles()[id]; !raftlog.Votes(got) {
 		t.Errorf("a leader that is leaving is a %s", got)
 	}
 	mustAgree(t, leader, state.Command{RemoveMember: &state.RemoveMember{ID: id}})
@@ -195,7 +196,7 @@ func TestGoneMemberHasNoVote(t *testing.T) {
 	}
 	rolesAre(left[0], "the new one votes in the place of the one that is gone", func(roles map[ring.MemberID]string) bool {
 		_, in := roles[id]
-		return !in && votes(roles[fresh.node.ID()])
+		return !in && raftlog.Votes(roles[fresh.node.ID()])
 	})
 	left[1].stop()
 	bt := replica.NewBucketType("after", 1)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -86,8 +85,8 @@ func TestFollowsAfterFailedWrites(t *testing.T) {
 		for refused.Load() == before && clock.Sleep(ctx, time.Millisecond) {
 		}
 		full.Store(false)
-		raft := h.node.consensus.raft.Load().raft
-		for last := hosts[0].node.consensus.raft.Load().raft.LastIndex(); raft.AppliedIndex() < last; {
+		raft := h.node.consensus.raft.Load().Raft()
+		for last := hosts[0].node.consensus.raft.Load().Raft().LastIndex(); raft.AppliedIndex() < last; {
 			if !clock.Sleep(ctx, time.Millisecond) {
 				t.Fatal("the follower gets no entries any more")
 			}
@@ -99,13 +98,9 @@ func TestFollowsAfterFailedWrites(t *testing.T) {
 // damage breaks the newest snapshot of a member.
 func damage(t *testing.T, h *host) {
 	t.Helper()
-	files, err := raft.NewFileSnapshotStore(filepath.Join(h.path, datadir.RaftDir), snapshotsKept, io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
-	all, err := files.List()
-	if err != nil || len(all) == 0 {
-		t.Fatalf("%d snapshots: %v", len(all), err)
+	all := h.snapshots()
+	if len(all) == 0 {
+		t.Fatal("no snapshots")
 	}
 	if err := os.Truncate(filepath.Join(h.path, datadir.RaftDir, snapshotsDir, all[0].ID, "state.bin"), all[0].Size/2); err != nil {
 		t.Fatal(err)
@@ -116,10 +111,7 @@ func damage(t *testing.T, h *host) {
 // snapshot then lacks the entries that follow it.
 func shorten(t *testing.T, h *host) {
 	t.Helper()
-	store, err := openLogFile(filepath.Join(h.path, datadir.RaftDir, logFileName), false)
-	if err != nil {
-		t.Fatal(err)
-	}
+	store := h.openLogFile()
 	last, err := store.LastIndex()
 	if err := errors.Join(err, store.DeleteRange(0, last-1), store.Close()); err != nil {
 		t.Fatal(err)
@@ -136,7 +128,7 @@ func snapshotAfterChanges(t *testing.T, h *host, name string) {
 	for i := range 2 * fewChanges {
 		agree(t, []*host{h}, fmt.Sprint(name, i))
 	}
-	if err := h.node.consensus.raft.Load().raft.Snapshot().Error(); err != nil {
+	if err := h.node.consensus.raft.Load().Raft().Snapshot().Error(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -155,7 +147,7 @@ func TestDamagedSnapshot(t *testing.T) {
 		h.start(fewTrailing)
 		h.started()
 		h.follows(version + 1)
-		if !h.node.consensus.raft.Load().terms.mayVote() {
+		if !h.node.consensus.raft.Load().MayVote() {
 			t.Fatal("it lost its log")
 		}
 	}
@@ -184,7 +176,7 @@ func TestLostLog(t *testing.T) {
 	for name, lose := range map[string]func(*testing.T, *host){
 		"shortened": func(t *testing.T, h *host) {
 			h.follows(agree(t, []*host{h}, "before"))
-			if err := h.node.consensus.raft.Load().raft.Snapshot().Error(); err != nil {
+			if err := h.node.consensus.raft.Load().Raft().Snapshot().Error(); err != nil {
 				t.Fatal(err)
 			}
 			h.stop()
@@ -208,7 +200,7 @@ func TestLostLog(t *testing.T) {
 				other.stop()
 			}
 			h.start()
-			if h.node.consensus.raft.Load().terms.mayVote() {
+			if h.node.consensus.raft.Load().MayVote() {
 				t.Error("it votes without its log")
 			}
 			for _, other := range others {
@@ -216,7 +208,7 @@ func TestLostLog(t *testing.T) {
 			}
 			h.started()
 			h.follows(version)
-			wait.Until(t, "it votes again", func() bool { return h.node.consensus.raft.Load().terms.mayVote() })
+			wait.Until(t, "it votes again", func() bool { return h.node.consensus.raft.Load().MayVote() })
 		})
 	}
 }
@@ -250,50 +242,6 @@ func TestLostLogOfAll(t *testing.T) {
 	}
 	h.started()
 	agree(t, []*host{h}, "more")
-}
-
-// damagedLog is a log on which some operations fail.
-type damagedLog struct {
-	raft.LogStore
-	read, write error
-}
-
-func (damagedLog) LastIndex() (uint64, error)           { return 9, nil }
-func (damagedLog) DeleteRange(uint64, uint64) error     { return nil }
-func (l damagedLog) StoreLogs([]*raft.Log) error        { return l.write }
-func (l damagedLog) GetLog(_ uint64, _ *raft.Log) error { return l.read }
-
-// TestEndsWhereRaftCannotGoOn: if the disk fails in a way that raft can't handle, the member learns of it, and
-// raft does not. Raft would panic, or assume that deleted entries are still there.
-func TestEndsWhereRaftCannotGoOn(t *testing.T) {
-	t.Parallel()
-	broken := errors.New("input/output error")
-	for name, c := range map[string]struct {
-		log   damagedLog
-		do    func(*raftLogStore) error
-		ended bool
-	}{
-		"an entry can't be read":   {damagedLog{read: broken}, func(e *raftLogStore) error { return e.GetLog(5, nil) }, true},
-		"an entry is not there":    {damagedLog{read: raft.ErrLogNotFound}, func(e *raftLogStore) error { return e.GetLog(5, nil) }, false},
-		"the end can't be written": {damagedLog{write: broken}, func(e *raftLogStore) error { return e.StoreLogs(nil) }, false},
-		"the end can't be written again": {damagedLog{write: broken}, func(e *raftLogStore) error {
-			if err := e.DeleteRange(8, 9); err != nil {
-				return err
-			}
-			return e.StoreLogs(nil)
-		}, true},
-	} {
-		var running atomic.Bool
-		running.Store(true)
-		var told, got error
-		e := &raftLogStore{LogStore: c.log, log: slog.New(slog.DiscardHandler), failed: func(err error) { told = err }, running: &running}
-		var using sync.WaitGroup
-		using.Go(func() { got = c.do(e) })
-		using.Wait()
-		if (told != nil) != c.ended || (got == nil) != c.ended {
-			t.Errorf("%s: the member is told %v, raft %v", name, told, got)
-		}
-	}
 }
 
 // hangingLog is a log whose disk does not answer while hangs is locked.

@@ -1,7 +1,9 @@
 // Package cluster keeps the cluster state the same on all members, and tracks which members are up.
-// It contains the raft log that replicates commands, and the code with which a member starts,
-// joins and leaves. Package cluster/state defines the state and its commands, cluster/datadir keeps
-// the member's files, and cluster/gossip finds out who is up.
+// It contains the code with which a member starts, joins and leaves, and connects these packages:
+//   - state defines the state and its commands;
+//   - raftlog replicates the commands;
+//   - gossip finds out who is up;
+//   - datadir keeps the member's files.
 //
 // A caller opens a datadir.Dir, creates a Node with New, routes the calls of other members to
 // Node.HandleCall, and calls Node.Start. It must shut the member down when Node.Failed delivers an

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/datadir"
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
 )
@@ -113,7 +114,7 @@ func TestExpectedMembersDisagree(t *testing.T) {
 func TestMissingForFirstPlan(t *testing.T) {
 	two := after(firstState(t), addMember(2), addMember(3), startMember(memberID(1), 0, "m1:1"), startMember(memberID(2), 0, "m2:1"))
 	three := after(two, startMember(memberID(3), 0, "m3:1"))
-	roles := map[ring.MemberID]string{memberID(1): roleLeader, memberID(2): "voter", memberID(3): "nonvoter"}
+	roles := map[ring.MemberID]string{memberID(1): raftlog.RoleLeader, memberID(2): "voter", memberID(3): "nonvoter"}
 	mustSay(t, errors.New(missingForFirstPlan(two, roles, 3)), "2 joined")
 	mustSay(t, errors.New(missingForFirstPlan(three, roles, 3)), "votes")
 	roles[memberID(3)] = "voter"

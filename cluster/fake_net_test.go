@@ -199,4 +199,4 @@ func (l *fakeListener) Close() error {
 }
 
 // Addr implements net.Listener.
-func (l *fakeListener) Addr() net.Addr { return memberIDAddr{} }
+func (l *fakeListener) Addr() net.Addr { return new(net.TCPAddr) }

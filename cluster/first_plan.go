@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
@@ -52,14 +53,14 @@ func missingForFirstPlan(s *state.State, roles map[ring.MemberID]string, expect 
 		if m.StoresForOthers() && m.Starts > 0 {
 			started++
 		}
-		if votes(roles[id]) {
+		if raftlog.Votes(roles[id]) {
 			voters++
 		}
 	}
 	switch {
 	case started < expect:
 		return fmt.Sprintf("%d storage members before the partitions are assigned: %d joined", expect, started)
-	case voters < min(expect, votersMax):
+	case voters < min(expect, raftlog.VotersMax):
 		return "the members to get their votes before the partitions are assigned"
 	case s.HasStaged():
 		return "a decision on the staged changes: ringctl commit, or ringctl abort"

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cluster/datadir"
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/event"
 )
@@ -22,7 +23,9 @@ func (h *host) snapshotDisk() (restore func()) {
 		files[name] = must(os.ReadFile(h.dir.Path(name)))
 	}
 	cs.logged.Store(nil)
-	cs.raft.Store(must(startRaft(cs, "", false)))
+	config := cs.logConfig("")
+	config.Begin = false
+	cs.raft.Store(must(raftlog.Start(cs.ctx, config)))
 	return func() {
 		copyDir(h.t, log, h.dir.Path(datadir.RaftDir))
 		for name, content := range files {

@@ -103,7 +103,7 @@ func (cs *consensus) serveRetryingFullDisk(s *state.State) error {
 // closesLog reports whether the log is being closed.
 func (cs *consensus) closesLog() bool {
 	l := cs.raft.Load()
-	return l != nil && l.streams.ctx.Err() != nil
+	return l != nil && l.IsClosing()
 }
 
 // stopFollowing stops applying log entries, and shuts the member down with err.

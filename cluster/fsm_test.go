@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -71,8 +72,9 @@ func (brokenSink) Write([]byte) (int, error) { return 0, io.ErrShortWrite }
 
 // TestUnwrittenSnapshotIsDropped checks that a failed write leaves no snapshot behind.
 func TestUnwrittenSnapshotIsDropped(t *testing.T) {
-	s := newSnapshots(t)
+	dir := t.TempDir()
+	s := must(raft.NewFileSnapshotStore(dir, 1, io.Discard))
 	sink := must(s.Create(1, 5, 1, raft.Configuration{}, 0, nil))
 	mustSay(t, fsmSnapshot("state").Persist(brokenSink{sink}), io.ErrShortWrite.Error())
-	wantEqual(t, "files", len(must(os.ReadDir(s.dir))), 0)
+	wantEqual(t, "files", len(must(os.ReadDir(filepath.Join(dir, snapshotsDir)))), 0)
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
@@ -131,7 +132,7 @@ func (f *gatewayFollower) askForState() error {
 	if err == nil && roles == nil {
 		// The gateway's state may name none of today's members.
 		named := slices.DeleteFunc(f.peers.joinAddrs(f.ctx), func(addr string) bool { return slices.Contains(addrs, addr) })
-		roles, err = f.pollUntilLeader(sample(named, votersMax))
+		roles, err = f.pollUntilLeader(sample(named, raftlog.VotersMax))
 	}
 	if err == nil && f.ctx.Err() == nil {
 		f.consensus.setRolesHeard(roles)

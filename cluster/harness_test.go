@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -11,8 +12,11 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/ringd/ringd/cluster/datadir"
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/testing/leaktest"
 	"github.com/ringd/ringd/internal/testing/wait"
@@ -190,7 +194,7 @@ func voting(h *host, n int) {
 	rolesAre(h, fmt.Sprintf("%d members vote", n), func(roles map[ring.MemberID]string) bool {
 		voters := 0
 		for _, role := range roles {
-			if votes(role) {
+			if raftlog.Votes(role) {
 				voters++
 			}
 		}
@@ -230,4 +234,24 @@ func firstState(t testing.TB) *state.State {
 		t.Fatal(err)
 	}
 	return s
+}
+
+// These names are those of the files that package raftlog writes.
+const (
+	logFileName  = "log.db"
+	snapshotsDir = "snapshots"
+)
+
+var keyTerm = []byte("CurrentTerm")
+
+// openLogFile opens the file of the member's first log, as a release without checksums does. The log must not run.
+func (h *host) openLogFile() *raftboltdb.BoltStore {
+	dir := filepath.Join(h.path, datadir.RaftDir)
+	check(h.t, os.MkdirAll(dir, 0o700))
+	return must(raftboltdb.NewBoltStore(filepath.Join(dir, logFileName)))
+}
+
+// snapshots returns the snapshots of the member's first log, the newest first.
+func (h *host) snapshots() []*raft.SnapshotMeta {
+	return must(must(raft.NewFileSnapshotStore(filepath.Join(h.path, datadir.RaftDir), 2, io.Discard)).List())
 }

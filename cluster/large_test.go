@@ -6,11 +6,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/datadir"
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -49,7 +47,7 @@ func TestVotesSpreadOverZones(t *testing.T) {
 		s, others := after(h.node.State(), create("copy")), []string{"b", "b", "c", "c"}
 		for id, role := range h.node.Roles() {
 			m := s.Members[id]
-			if m.Zone = "a"; !votes(role) {
+			if m.Zone = "a"; !raftlog.Votes(role) {
 				m.Zone, others = others[0], others[1:]
 			}
 			s.Members[id] = m
@@ -57,7 +55,7 @@ func TestVotesSpreadOverZones(t *testing.T) {
 		mostInAZone := func() (most int) {
 			in := make(map[string]int)
 			for id, role := range h.node.Roles() {
-				if zone := s.Members[id].Zone; votes(role) {
+				if zone := s.Members[id].Zone; raftlog.Votes(role) {
 					in[zone]++
 					most = max(most, in[zone])
 				}
@@ -70,14 +68,4 @@ func TestVotesSpreadOverZones(t *testing.T) {
 		wantEqual(t, "roles", h.updateServers(s, true), map[string]int{"leader": 1, "voter": 4, "nonvoter": 4})
 		wantEqual(t, "votes of a zone", mostInAZone(), 2)
 	})
-}
-
-func TestOnlyNonvotersOfLargeLogsArePaced(t *testing.T) {
-	servers := []raft.Server{{ID: "voter", Suffrage: raft.Voter}}
-	for i := range 99 {
-		servers = append(servers, raft.Server{ID: raft.ServerID(fmt.Sprint(i)), Suffrage: raft.Nonvoter})
-	}
-	wantEqual(t, "a voter", paceOf(servers, "voter"), 0)
-	wantEqual(t, "a small log", paceOf(servers[:pacedAbove], "1"), 0)
-	wantEqual(t, "a large log", paceOf(servers, "1"), time.Second/2)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/gossip"
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/ring"
 )
@@ -79,8 +80,7 @@ func (w *logLagMonitor) watchLogs() {
 	}
 	for clock.Sleep(w.ctx, clock.UntilTick(every)) {
 		if l := w.consensus.raft.Load(); l != nil {
-			// A leader whose disk hangs can't commit anything, but raft would go on sending heartbeats.
-			l.streams.pause(l.entries.hangs(cmp.Or(w.config.hangsAfter, hangsAfter)))
+			l.PauseWhileHanging(cmp.Or(w.config.hangsAfter, hangsAfter))
 		}
 		versions := g.Versions()
 		own, takesPart := w.consensus.logVersion()
@@ -93,7 +93,7 @@ func (w *logLagMonitor) watchLogs() {
 		behind = next
 		var report *uint64
 		isStuck := lagged && next[w.id] == last
-		if takesPart && (isStuck || votes(w.consensus.roles()[w.id])) {
+		if takesPart && (isStuck || raftlog.Votes(w.consensus.roles()[w.id])) {
 			report = &own
 		}
 		beginsOrEnds := (report == nil) != (reported == nil)

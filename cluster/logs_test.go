@@ -92,7 +92,7 @@ func TestUnfinishedRecovery(t *testing.T) {
 		_, err := h.node.Recover(within(t), true)
 		wantKind(t, err, replica.KindAborted)
 		clock.Sleep(t.Context(), time.Second)
-		wantEqual(t, "log", h.node.consensus.raft.Load().name, winner.Log())
+		wantEqual(t, "log", h.node.consensus.raft.Load().Name(), winner.Log())
 		wantEqual(t, "servers of the other member's log", len(h.node.Roles()), 0)
 	})
 }
@@ -108,7 +108,7 @@ func TestSwitchingLogs(t *testing.T) {
 			check(t, h.restore(h.node.State()))
 			h.adopt(s)
 			clock.Sleep(t.Context(), time.Second)
-			wantEqual(t, "old log", old.raft.State(), raft.Shutdown)
+			wantEqual(t, "old log", old.Raft().State(), raft.Shutdown)
 			wantEqual(t, "directories", must(filepath.Glob(h.dir.Path("raft*"))), []string{h.dir.Path("raft." + s.Log())})
 			wantEqual(t, "the new log counts as lost", h.node.LogLost(), false)
 			check(t, h.applyEntry(state.Command{Bootstrap: s}))

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 )
@@ -9,20 +10,20 @@ import (
 // leader.
 func (n *Node) LogLost() bool {
 	l := n.consensus.raft.Load()
-	return l != nil && !l.terms.mayVote()
+	return l != nil && !l.MayVote()
 }
 
 // regainVote lets a member that lost its raft log vote again once it has caught up. It has caught
 // up when it applies the entry that records its current start, because that entry follows every
 // entry that the member acknowledged earlier.
-func (cs *consensus) regainVote(l *raftLog) {
+func (cs *consensus) regainVote(l *raftlog.Log) {
 	if !cs.waitStarted(cs.ctx) {
 		return
 	}
 	started := cs.State()
-	for started.Log() == l.name {
-		if s := cs.logged.Load(); s != nil && s.Log() == l.name && s.Version >= started.Version {
-			if err := l.terms.abstain(false); err != nil {
+	for started.Log() == l.Name() {
+		if s := cs.logged.Load(); s != nil && s.Log() == l.Name() && s.Version >= started.Version {
+			if err := l.RegainVote(); err != nil {
 				event.VoteNotRegained.Report(cs.log, "error", err)
 			} else {
 				event.VoteRegained.Report(cs.log)

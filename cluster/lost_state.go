@@ -1,14 +1,11 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 
-	"github.com/hashicorp/raft"
-
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
@@ -51,60 +48,13 @@ func (cs *consensus) replayLog() (_ *state.State, isProven bool, _ error) {
 	if cs.isGateway() {
 		return nil, false, errors.New("a gateway has no log")
 	}
-	noted := cs.progress.Get()
-	storage, err := newLogStorage(cs.nodeBase, cmp.Or(noted.Log.Name, cs.config.Dir.RecoveredLog()))
-	if err != nil {
-		return nil, false, err
-	}
-	if damage, err := storage.findDamage(); damage != nil || err != nil {
-		return nil, false, cmp.Or(damage, err)
-	}
-	f, err := openLogFile(storage.filePath(), true)
-	if err != nil {
-		return nil, false, err
-	}
-	defer f.Close()
-	s, index, err := storage.snapshots.newestState()
-	if err != nil {
-		return nil, false, err
-	}
-	isCurrent := f.transaction == noted.Log.Transaction // not so after a downgrade
-	isFound := func() bool {
-		return isCurrent && s != nil && s.Version == noted.State.Version && savedFingerprint(s) == noted.State
-	}
-	err = f.eachEntry(index+1, func(e *raft.Log) error {
-		if e.Type != raft.LogCommand || isFound() {
-			return nil
-		}
-		c, err := state.DecodeCommand(e.Data)
-		if err == nil {
-			s, _ = s.Apply(c) // A refused command leaves the state as it is.
-		}
-		return err
+	noted := cs.progress.Get().State
+	s, isFound, err := raftlog.Replay(cs.disk(), func(s *state.State) bool {
+		return s.Version == noted.Version && savedFingerprint(s) == noted
 	})
 	if err != nil {
 		return nil, false, err
 	}
 	isAlone := s != nil && len(s.Members) == 1 && s.Members[cs.id].ID == cs.id
-	return s, isFound() || isAlone, nil
-}
-
-// newestState returns the state in the newest intact snapshot, and the index of its last entry. The
-// state is nil if there is no such snapshot.
-func (s snapshotStore) newestState() (*state.State, uint64, error) {
-	all, err := s.List()
-	if err != nil || len(all) == 0 {
-		return nil, 0, err
-	}
-	_, content, err := s.Open(all[0].ID)
-	if err != nil {
-		return nil, 0, err
-	}
-	defer content.Close()
-	encoded, err := io.ReadAll(content)
-	if err != nil {
-		return nil, 0, err
-	}
-	newest, err := state.Decode(encoded)
-	return newest, all[0].Index, err
+	return s, isFound || isAlone, nil
 }

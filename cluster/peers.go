@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/gossip"
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
@@ -267,7 +268,7 @@ func (ps *peerDirectory) seeds() []string {
 	return out
 }
 
-// storageMembers returns up to votersMax members that run raft, in random order.
+// storageMembers returns up to raftlog.VotersMax members that run raft, in random order.
 // Those that are up come first.
 func (ps *peerDirectory) storageMembers() []ring.MemberID {
 	var ids []ring.MemberID
@@ -285,7 +286,7 @@ func (ps *peerDirectory) storageMembers() []ring.MemberID {
 		return 1
 	}
 	slices.SortStableFunc(ids, func(a, b ring.MemberID) int { return cmp.Compare(down(a), down(b)) })
-	return ids[:min(len(ids), votersMax)]
+	return ids[:min(len(ids), raftlog.VotersMax)]
 }
 
 // isMember reports whether id is a current or former member, according to the cluster state.

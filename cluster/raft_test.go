@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"reflect"
 	"testing"
 	"testing/synctest"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -28,19 +28,19 @@ func TestChangesAreAnsweredWhenTheLogCloses(t *testing.T) {
 	answers := make(chan error, changes)
 	n.serving.Lock()
 	for i := range changes {
-		before := log.raft.CommitIndex()
+		before := log.Raft().CommitIndex()
 		go func() {
 			answers <- n.consensus.propose(state.Command{CreateBucketType: newBucketType(fmt.Sprint("t", i), 1)})
 		}()
-		for log.raft.CommitIndex() == before {
+		for log.Raft().CommitIndex() == before {
 			if !clock.Sleep(ctx, time.Millisecond) {
 				t.Fatal("a change is not agreed on")
 			}
 		}
 	}
 	closed := make(chan error, 1)
-	go func() { closed <- log.close() }()
-	<-log.streams.ctx.Done()
+	go func() { closed <- log.Close() }()
+	wait.Until(t, "the log closes", log.IsClosing)
 	n.serving.Unlock()
 	if err := <-closed; err != nil {
 		t.Error(err)
@@ -117,31 +117,6 @@ func TestSnapshotAndRestore(t *testing.T) {
 	mustSay(t, <-other.node.Failed(), "later release")
 }
 
-// TestStreamsEnd: shutdown closes all connections, and allows no more.
-func TestStreamsEnd(t *testing.T) {
-	f := newFakeNet()
-	h := newHost(t, f, "a")
-	if err := h.prepare(begin); err != nil {
-		t.Fatal(err)
-	}
-	s := newRaftStreamLayer(h.node.consensus, "")
-	mine, theirs := net.Pipe()
-	if _, err := s.register(mine); err != nil {
-		t.Fatal(err)
-	}
-	s.shutdown()
-	if _, err := theirs.Read(make([]byte, 1)); err == nil {
-		t.Error("a connection is open")
-	}
-	other, _ := net.Pipe()
-	if _, err := s.register(other); err == nil {
-		t.Error("a connection began")
-	}
-	if _, err := s.Dial(raft.ServerAddress(memberID(1).String()), raftDial); err == nil {
-		t.Error("it dials a member that it does not know")
-	}
-}
-
 func TestErrorsSurviveTheCall(t *testing.T) {
 	f := newFakeNet()
 	a, b := newHost(t, f, "a"), newHost(t, f, "b")
@@ -168,38 +143,6 @@ func TestErrorsSurviveTheCall(t *testing.T) {
 	}
 }
 
-// TestStreamsPause checks that a pause closes dialed and accepted connections and refuses new ones until it ends.
-func TestStreamsPause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h := idleHost(t)
-		s := newRaftStreamLayer(h.node.consensus, "")
-		connect := func(want int) (dialed, accepted net.Conn) {
-			go func() { accepted, _ = s.Accept() }()
-			dialed, _ = s.Dial(raft.ServerAddress(s.Addr().String()), time.Second)
-			synctest.Wait()
-			wantEqual(t, "open connections", len(s.mu.open), want)
-			return dialed, accepted
-		}
-		dialed, _ := connect(2)
-		s.pause(false)
-		connect(4)
-		s.pause(true)
-		_, err := dialed.Write([]byte{1})
-		wantEqual(t, "write", err, io.ErrClosedPipe)
-		connect(0)
-		s.pause(false)
-		dialed, accepted := connect(2)
-		check(t, errors.Join(dialed.Close(), accepted.Close()))
-		wantEqual(t, "open connections", len(s.mu.open), 0)
-
-		// Dialing a member of another log starts an exchange of states.
-		h.transport.RaftConns("other")
-		calls := h.net.play(h.addr, disconnects)
-		connect(0)
-		wantEqual(t, "exchanges", calls.Load(), 1)
-	})
-}
-
 // TestErrorsOfTheLog checks that a command counts as not applied only if raft has certainly rejected it.
 func TestErrorsOfTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -207,8 +150,20 @@ func TestErrorsOfTheLog(t *testing.T) {
 		leader := hosts[0]
 		leader.updateServers(leader.node.State(), true)
 		wantKind(t, hosts[1].node.consensus.propose(create("a")), replica.KindUnavailable)
-		wantEqual(t, "disk errors end the member", leader.node.consensus.raft.Load().entries.running.Load(), true)
 		hosts[1].stop()
 		wantKind(t, leader.node.Apply(within(t), create("a")), replica.KindUnknown)
 	})
+}
+
+// TestDialingAnotherLogExchangesStates checks that a member learns of a recovery from a refused connection.
+func TestDialingAnotherLogExchangesStates(t *testing.T) {
+	h := idleHost(t)
+	dial := h.node.consensus.logConfig("").Dial
+	_, err := dial(t.Context(), memberID(9), time.Second)
+	mustSay(t, err, "is not known")
+	h.transport.RaftConns("other")
+	calls := h.net.play(h.addr, disconnects)
+	_, err = dial(t.Context(), h.node.ID(), time.Minute)
+	wantEqual(t, "the dial is refused", errors.Is(err, ErrOtherLog), true)
+	wantEqual(t, "exchanges", calls.Load(), 1)
 }

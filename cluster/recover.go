@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
@@ -12,7 +13,7 @@ import (
 )
 
 // recoverAfter is how long a recovery waits for a leader before it begins. It is the time of two elections.
-const recoverAfter = 2 * (raftHeartbeat + raftElection)
+const recoverAfter = 2 * raftlog.ElectionWithin
 
 // quorumRecovery is the part of a Node that starts a new raft log, at an operator's request, after
 // a majority of the voters is lost.
@@ -187,7 +188,7 @@ func (rc *quorumRecovery) waitForLog(ctx context.Context, log string) error {
 				s.NameOf(s.Recovery.By), s.Ring.Epoch().Generation)
 		}
 		leader, ok := rc.consensus.leader()
-		leadsLog := ok && leader == rc.id && rc.consensus.raft.Load().name == log
+		leadsLog := ok && leader == rc.id && rc.consensus.raft.Load().Name() == log
 		if leadsLog && !rc.config.Dir.MustBegin(log) {
 			return nil
 		}

@@ -34,7 +34,7 @@ func mustFollow(t *testing.T, h *host, s *state.State) {
 	t.Helper()
 	h.await("it has the state of the recovery", func() bool { return h.node.State().Log() == s.Log() })
 	for ctx := within(t); ; {
-		if _, ok := h.node.consensus.leader(); ok && h.node.consensus.raft.Load().name == s.Log() {
+		if _, ok := h.node.consensus.leader(); ok && h.node.consensus.raft.Load().Name() == s.Log() {
 			break
 		}
 		if !clock.Sleep(ctx, retryEvery) {

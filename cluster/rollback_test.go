@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"encoding/json"
+	"errors"
 	"testing"
 
 	"github.com/ringd/ringd/cluster/datadir"
@@ -10,12 +11,12 @@ import (
 // TestRolledBackLogTakesTheWitnessedTerm: with its old term, the member could help a deposed leader to commit.
 func TestRolledBackLogTakesTheWitnessedTerm(t *testing.T) {
 	h := idleHost(t)
-	check(t, createLogFile(must(newLogStorage(h.node.nodeBase, "")).filePath(), map[string]uint64{string(keyTerm): 2}))
+	f := h.openLogFile()
+	check(t, errors.Join(f.SetUint64(keyTerm, 2), f.Close()))
 	seen := logPosition{LogSummary: datadir.LogSummary{Transaction: 100, Term: 7}}
 	check(t, h.node.CheckSeen(0, string(must(json.Marshal(seen)))))
 
-	f := must(must(newLogStorage(h.node.nodeBase, "")).open())
-	defer f.Close()
-	wantEqual(t, "the term", must(f.GetUint64(keyTerm)), 7)
-	wantEqual(t, "whether the member abstains", must(f.GetUint64(keyAbstains)), 1)
+	check(t, h.node.consensus.enterLog())
+	wantEqual(t, "the term", h.node.consensus.raft.Load().Raft().CurrentTerm(), 7)
+	wantEqual(t, "whether the member abstains", h.node.LogLost(), true)
 }

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -58,7 +59,7 @@ var (
 	ofOtherCluster = refuses(replica.KindPrecondition, "cluster")
 	saysRemoved    = refuses(replica.KindPrecondition, "removed")
 	unavailable    = refuses(replica.KindUnavailable, "")
-	ledByM1        = map[ring.MemberID]string{memberID(1): roleLeader}
+	ledByM1        = map[ring.MemberID]string{memberID(1): raftlog.RoleLeader}
 )
 
 func disconnects(context.Context, string, callRequest) (callResponse, error) {

@@ -23,15 +23,16 @@ import (
 // their contents through two functions.
 func (h *host) asEarlierRelease(changeState, changeEntry func([]byte) []byte) {
 	check(h.t, os.WriteFile(h.dir.Path(datadir.StateFile), changeState(must(must(h.dir.SavedState()).Encode())), 0o600))
-	f := must(openLogFile(filepath.Join(h.path, datadir.RaftDir, logFileName), false))
+	f := h.openLogFile()
 	var entries []*raft.Log
-	check(h.t, f.eachEntry(0, func(e *raft.Log) error {
+	for i := must(f.FirstIndex()); i <= must(f.LastIndex()); i++ {
+		e := new(raft.Log)
+		check(h.t, f.GetLog(i, e))
 		e.Extensions = nil
 		e.Data = changeEntry(e.Data)
 		entries = append(entries, e)
-		return nil
-	}))
-	check(h.t, errors.Join(f.bolt.StoreLogs(entries), f.Close()))
+	}
+	check(h.t, errors.Join(f.StoreLogs(entries), f.Close()))
 }
 
 // leadsFirst makes a member win the next election against members with waitsLong.
@@ -140,12 +141,10 @@ func TestDisputedState(t *testing.T) {
 			wantEqual(t, kind, h.handle(kind, callRequest{}).Err, &callError{Kind: replica.KindUnavailable, Message: errStateInDoubt.Message})
 		}
 		_, snapshotErr := (*fsm)(h.node.consensus).Snapshot()
-		leader := doubtingTransport{doubts: h.node.DoubtsState}
 		for _, err := range []error{
 			snapshotErr,
 			h.node.consensus.propose(create("b")),
-			leader.InstallSnapshot("", "", nil, nil, nil),
-			leader.AppendEntries("", "", &raft.AppendEntriesRequest{Entries: []*raft.Log{{Index: 1}}}, nil),
+			h.node.consensus.logConfig("").CheckState(),
 		} {
 			mustSay(t, err, errStateInDoubt.Message)
 		}

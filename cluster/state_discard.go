@@ -82,7 +82,7 @@ func (cs *consensus) discardState(replacement *state.State, keepsLog bool) error
 		err = cs.replaceStateFile(replacement)
 	}
 	if l := cs.raft.Load(); err == nil && l != nil && !keepsLog {
-		err = l.storage.setAside()
+		err = l.SetAside()
 	}
 	if err != nil {
 		return fmt.Errorf("discarding a cluster state that differs from that of the majority: %w", err)

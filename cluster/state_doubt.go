@@ -2,9 +2,6 @@ package cluster
 
 import (
 	"context"
-	"io"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
@@ -100,40 +97,13 @@ func (b *nodeBase) checkExchange(q callRequest) error {
 			}
 		}
 	}
+	return b.checkTrusted()
+}
+
+// checkTrusted returns an error while the member doubts its state.
+func (b *nodeBase) checkTrusted() error {
 	if b.DoubtsState() {
 		return errStateInDoubt
 	}
 	return nil
-}
-
-// doubtingTransport is a raft transport that copies no state to a follower while the leader doubts
-// its own: neither a snapshot, nor the log from its beginning. Later entries must pass, because
-// followers compute their votes in the comparison only once they learn of a commit.
-type doubtingTransport struct {
-	pacedAppendTransport
-	doubts func() bool
-}
-
-// AppendEntries implements raft.Transport.
-func (t doubtingTransport) AppendEntries(
-	id raft.ServerID, target raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse,
-) error {
-	if request.PrevLogEntry == 0 && len(request.Entries) > 0 && t.doubts() {
-		return errStateInDoubt
-	}
-	return t.pacedAppendTransport.AppendEntries(id, target, request, response)
-}
-
-// InstallSnapshot implements raft.Transport.
-func (t doubtingTransport) InstallSnapshot(
-	id raft.ServerID,
-	target raft.ServerAddress,
-	request *raft.InstallSnapshotRequest,
-	response *raft.InstallSnapshotResponse,
-	content io.Reader,
-) error {
-	if t.doubts() {
-		return errStateInDoubt
-	}
-	return t.pacedAppendTransport.InstallSnapshot(id, target, request, response, content)
 }

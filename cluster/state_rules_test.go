@@ -1,13 +1,10 @@
 package cluster
 
 import (
-	"errors"
 	"os"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
@@ -83,19 +80,4 @@ func TestNoCommandIsAcknowledgedInAForkedLog(t *testing.T) {
 	createType(t, h, "first")
 	h.node.forkedLog.Store(new(h.node.State().Log()))
 	mustSay(t, h.node.consensus.propose(create("b")), errStateInDoubt.Message)
-}
-
-// A member that took its lost log for a new one would vote without the entries that it has acknowledged.
-func TestMissingLogIsNotNew(t *testing.T) {
-	isDamaged := func(s *logStorage) bool { return must(s.findDamage()) != nil }
-	h := idleHost(t)
-	first, later := must(newLogStorage(h.node.nodeBase, "")), must(newLogStorage(h.node.nodeBase, "2.x"))
-	wantEqual(t, "new logs are damaged", []bool{isDamaged(first), isDamaged(later)}, []bool{false, false})
-
-	check(t, h.dir.SetStarts(state.StartRecord{Count: 1}))
-	wantEqual(t, "damage after a recorded start", isDamaged(first), true)
-
-	store := must(later.open())
-	check(t, errors.Join(store.StoreLog(&raft.Log{Index: 1, Term: 7}), store.Close(), os.Remove(later.filePath())))
-	wantEqual(t, "damage after a noted entry", isDamaged(later), true)
 }

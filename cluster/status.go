@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -45,14 +46,14 @@ func (n *Node) Status() Status {
 	s.HasLeader = ok
 	s.IsLeader = ok && leader == n.id
 	for _, role := range roles {
-		if votes(role) {
+		if raftlog.Votes(role) {
 			s.Voters++
 		}
 	}
 	if l := n.consensus.raft.Load(); l != nil {
-		s.Term = l.raft.CurrentTerm()
-		s.Committed = l.raft.CommitIndex()
-		s.Applied = l.raft.AppliedIndex()
+		s.Term = l.Raft().CurrentTerm()
+		s.Committed = l.Raft().CommitIndex()
+		s.Applied = l.Raft().AppliedIndex()
 	}
 	if g := n.peers.gossip.Load(); g != nil {
 		s.GossipHealth = g.HealthScore()

@@ -2,14 +2,11 @@ package cluster
 
 import (
 	"fmt"
-	"sync/atomic"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/hashicorp/raft"
-
+	"github.com/ringd/ringd/cluster/raftlog"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/ring"
@@ -43,7 +40,7 @@ func logOf(t *testing.T, n int, options ...func(*Config)) []*host {
 // updateServers lets the leader adapt the log's servers to s until nothing changes, and counts their roles.
 func (h *host) updateServers(s *state.State, following bool) map[string]int {
 	for range 5 {
-		if !must(h.node.consensus.raft.Load().updateServers(s, func(ring.MemberID) bool { return following })) {
+		if !must(h.node.consensus.raft.Load().UpdateServers(s, func(ring.MemberID) bool { return following })) {
 			break
 		}
 	}
@@ -82,7 +79,7 @@ func TestAtMostFiveVoters(t *testing.T) {
 func TestWhoCountsAsFollower(t *testing.T) {
 	h := idleHost(t)
 	meet(t, h.withGossip(), 2)
-	s, roles := h.node.State(), map[ring.MemberID]string{h.node.ID(): roleLeader}
+	s, roles := h.node.State(), map[ring.MemberID]string{h.node.ID(): raftlog.RoleLeader}
 	for name, c := range map[string]struct {
 		peer script
 		want bool
@@ -123,53 +120,6 @@ func TestLeaderOfTwoHandsOver(t *testing.T) {
 		h, other := hosts[0], hosts[1]
 		h.updateServers(h.node.State(), true)
 		h.updateServers(after(h.node.State(), removeMember(h.node.ID())), true)
-		rolesAre(other, "it leads", func(roles map[ring.MemberID]string) bool { return roles[other.node.ID()] == roleLeader })
-	})
-}
-
-// stumblingLog is a log whose next append, once stumbles is set, takes almost raftTimeout and fails.
-type stumblingLog struct {
-	raft.LogStore
-	stumbles *atomic.Bool
-}
-
-func (l stumblingLog) StoreLogs(entries []*raft.Log) error {
-	if l.stumbles.Swap(false) {
-		time.Sleep(raftTimeout - time.Second)
-		return syscall.EIO
-	}
-	return l.LogStore.StoreLogs(entries)
-}
-
-// A leader tries twice to give up its lead while its follower waits for the disk. It is deposed, and elected again.
-func TestFailedLeadershipTransfersBlockNoLaterTerm(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var stumbles atomic.Bool
-		hosts := logOf(t, 2, func(c *Config) {
-			if c.Name == "server1" {
-				c.wrapLogs = func(logs raft.LogStore) raft.LogStore { return stumblingLog{logs, &stumbles} }
-			}
-		})
-		h := hosts[0]
-		h.updateServers(h.node.State(), true)
-		leader := h.node.consensus.raft.Load()
-		follower := hosts[1].node.consensus.raft.Load()
-		stumbles.Store(true)
-		leader.raft.Barrier(time.Minute)
-		for range 2 {
-			synctest.Wait()
-			h.node.consensus.giveUpLead()
-		}
-
-		to := leader.self.String()
-		var campaign raft.TimeoutNowRequest
-		campaign.ProtocolVersion = raft.ProtocolVersionMax
-		check(t, follower.trans.TimeoutNow(raft.ServerID(to), raft.ServerAddress(to), &campaign, new(raft.TimeoutNowResponse)))
-		time.Sleep(time.Minute)
-		check(t, leader.raft.Barrier(time.Minute).Error())
-
-		h.node.consensus.giveUpLead()
-		time.Sleep(time.Minute)
-		wantEqual(t, "the follower's role", follower.raft.State(), raft.Leader)
+		rolesAre(other, "it leads", func(roles map[ring.MemberID]string) bool { return roles[other.node.ID()] == raftlog.RoleLeader })
 	})
 }

@@ -243,11 +243,19 @@ var coreRows = []row{
 	{
 		folder: "cluster", clock: true,
 		why:     "cluster agrees on members, ring and bucket types; it knows neither the data nor the client's protocol, and its transport is handed to it",
-		within:  []string{"cluster/gossip", "cluster/internal/liblog", "cluster/internal/boltfile", "cluster/state", "cluster/account", "ring/...", "replica", "cluster/datadir", "internal/base/clock", "internal/base/durable", "internal/base/event", "internal/base/version"},
-		outside: []string{memberlist, raft, raftBolt, bbolt, hclog},
+		within:  []string{"cluster/gossip", "cluster/raftlog", "cluster/state", "cluster/account", "ring/...", "replica", "cluster/datadir", "internal/base/clock", "internal/base/event", "internal/base/version"},
+		outside: []string{memberlist, raft},
+		tests:   []string{raftBolt}, // tests write logs as earlier releases did
 	},
 	{
-		folder: "cluster/internal/boltfile",
+		folder: "cluster/raftlog", clock: true,
+		why:     "raftlog runs raft on the member's files, and is handed the state machine, the connections and who is up",
+		within:  []string{"cluster/raftlog/internal/boltfile", "cluster/internal/liblog", "cluster/datadir", "cluster/state", "ring", "internal/base/clock", "internal/base/durable", "internal/base/event"},
+		outside: []string{raft, raftBolt, bbolt, hclog},
+		tests:   []string{"replica"},
+	},
+	{
+		folder: "cluster/raftlog/internal/boltfile",
 		why:    "boltfile checks bytes that bbolt can't be trusted with, so it does without bbolt",
 	},
 	{

@@ -1,4 +1,4 @@
-package cluster
+package raftlog
 
 import (
 	"sync"
@@ -13,15 +13,15 @@ import (
 
 // patientRaft keeps raft's timers from ending a lead during a test.
 func patientRaft(c *Config) {
-	withoutElections(c)
-	c.commitTimeout = time.Hour
+	c.Heartbeat = 10 * time.Second
+	c.CommitTimeout = time.Hour
 }
 
 // TestLeaderDeposedByAHeartbeatAppendsNothing sends an idle leader a heartbeat of a later term, and then a proposal.
 func TestLeaderDeposedByAHeartbeatAppendsNothing(t *testing.T) {
 	t.Parallel()
-	hosts := newCluster(t, newFakeNet(), 2, patientRaft)
-	deposed, successor := hosts[0].node.consensus.raft.Load(), hosts[1].node.consensus.raft.Load()
+	deposed, successor := pair(t, patientRaft)
+	addVoter(t, deposed, successor)
 	check(t, deposed.raft.Barrier(time.Minute).Error())
 
 	laterTerm := deposed.raft.CurrentTerm() + 1
@@ -56,17 +56,15 @@ func (l stallingLog) StoreLogs(entries []*raft.Log) error {
 // TestSyncingFollowerAnswersHeartbeats checks that a leader can confirm its lead while its only follower waits for its disk.
 func TestSyncingFollowerAnswersHeartbeats(t *testing.T) {
 	t.Parallel()
-	f := newFakeNet()
-	leader := newCluster(t, f, 1, patientRaft)[0]
 	var stall sync.RWMutex
 	var waiting atomic.Int64
-	slow := newHost(t, f, "slow")
-	slow.start(patientRaft, joining(leader.addr), func(c *Config) {
-		c.wrapLogs = func(logs raft.LogStore) raft.LogStore { return stallingLog{logs, &stall, &waiting} }
+	leader, slow := pair(t, patientRaft, func(c *Config) {
+		if !c.Begin {
+			c.WrapLogs = func(logs raft.LogStore) raft.LogStore { return stallingLog{logs, &stall, &waiting} }
+		}
 	})
-	slow.started()
-	voting(leader, 2)
-	r := leader.node.consensus.raft.Load().raft
+	addVoter(t, leader, slow)
+	r := leader.raft
 	check(t, r.Barrier(time.Minute).Error())
 
 	stall.Lock()

@@ -1,9 +1,7 @@
-package cluster
+package raftlog
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net"
 	"sync"
 	"time"
@@ -13,12 +11,12 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// raftStreamLayer is raft's network layer. Raft addresses a member by its id. raftStreamLayer
+// streamLayer is raft's network layer. Raft addresses a member by its id. streamLayer
 // tracks both dialed and accepted connections in order to close them, because raft leaves accepted
 // connections open.
-type raftStreamLayer struct {
-	of       *consensus
-	log      string // the name of the raft log
+type streamLayer struct {
+	config   Config
+	servers  func() []raft.Server
 	listener net.Listener
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -33,19 +31,19 @@ type raftStreamLayer struct {
 	}
 }
 
-var _ raft.StreamLayer = (*raftStreamLayer)(nil)
+var _ raft.StreamLayer = (*streamLayer)(nil)
 
-func newRaftStreamLayer(cs *consensus, log string) *raftStreamLayer {
-	s := &raftStreamLayer{of: cs, log: log, listener: cs.transport.RaftConns(log)}
-	s.ctx, s.cancel = context.WithCancel(cs.ctx)
+func newStreamLayer(ctx context.Context, config Config, servers func() []raft.Server) *streamLayer {
+	s := &streamLayer{config: config, servers: servers, listener: config.Listen(config.Name)}
+	s.ctx, s.cancel = context.WithCancel(ctx)
 	s.mu.open = make(map[*raftConn]bool)
 	return s
 }
 
-// raftConn is a raft connection that unregisters itself from its raftStreamLayer when it is closed.
+// raftConn is a raft connection that unregisters itself from its streamLayer when it is closed.
 type raftConn struct {
 	net.Conn
-	of *raftStreamLayer
+	of *streamLayer
 }
 
 // Close implements net.Conn.
@@ -58,7 +56,7 @@ func (c *raftConn) Close() error {
 
 // register wraps conn and tracks it, so that closeAll can close it. If no connections are allowed,
 // register closes conn.
-func (s *raftStreamLayer) register(conn net.Conn) (net.Conn, error) {
+func (s *streamLayer) register(conn net.Conn) (net.Conn, error) {
 	c := &raftConn{Conn: conn, of: s}
 	s.mu.Lock()
 	refused := s.mu.closed || s.mu.paused
@@ -74,22 +72,13 @@ func (s *raftStreamLayer) register(conn net.Conn) (net.Conn, error) {
 }
 
 // Dial implements raft.StreamLayer.
-func (s *raftStreamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+func (s *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	id, err := ring.ParseMemberID(string(address))
 	if err != nil {
 		return nil, err
 	}
-	s.of.delayDial(s.ctx, id)
-	addr, ok := s.of.peers.resolve(id)
-	if !ok {
-		return nil, fmt.Errorf("raft: the address of member %v is not known", id)
-	}
-	ctx, cancel := context.WithTimeout(s.ctx, min(timeout, raftDial))
-	defer cancel()
-	conn, err := s.of.transport.DialRaft(ctx, id, addr, s.log)
-	if errors.Is(err, ErrOtherLog) && s.ctx.Err() == nil {
-		s.of.exchangeStates(addr)
-	}
+	s.delayDial(id)
+	conn, err := s.config.Dial(s.ctx, id, min(timeout, raftDial))
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +86,7 @@ func (s *raftStreamLayer) Dial(address raft.ServerAddress, timeout time.Duration
 }
 
 // Accept implements net.Listener.
-func (s *raftStreamLayer) Accept() (net.Conn, error) {
+func (s *streamLayer) Accept() (net.Conn, error) {
 	conn, err := s.listener.Accept()
 	if err != nil {
 		return nil, err
@@ -106,7 +95,7 @@ func (s *raftStreamLayer) Accept() (net.Conn, error) {
 }
 
 // shutdown closes all connections, and allows no more.
-func (s *raftStreamLayer) shutdown() {
+func (s *streamLayer) shutdown() {
 	s.cancel()
 	s.mu.Lock()
 	s.mu.closed = true
@@ -116,7 +105,7 @@ func (s *raftStreamLayer) shutdown() {
 
 // pause sets whether the layer is paused. Pausing closes all connections, and refuses new ones
 // until pause(false) is called.
-func (s *raftStreamLayer) pause(paused bool) {
+func (s *streamLayer) pause(paused bool) {
 	s.mu.Lock()
 	changed := s.mu.paused != paused
 	s.mu.paused = paused
@@ -126,7 +115,7 @@ func (s *raftStreamLayer) pause(paused bool) {
 	}
 }
 
-func (s *raftStreamLayer) closeAll() {
+func (s *streamLayer) closeAll() {
 	s.mu.Lock()
 	open := s.mu.open
 	s.mu.open = make(map[*raftConn]bool)
@@ -137,10 +126,10 @@ func (s *raftStreamLayer) closeAll() {
 }
 
 // Close implements net.Listener. Raft calls it when it closes its transport.
-func (s *raftStreamLayer) Close() error { return s.listener.Close() }
+func (s *streamLayer) Close() error { return s.listener.Close() }
 
 // Addr implements net.Listener. It returns this member's id, by which raft knows it.
-func (s *raftStreamLayer) Addr() net.Addr { return memberIDAddr(s.of.id) }
+func (s *streamLayer) Addr() net.Addr { return memberIDAddr(s.config.Dir.ID()) }
 
 type memberIDAddr ring.MemberID
 

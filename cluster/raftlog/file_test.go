@@ -1,4 +1,4 @@
-package cluster
+package raftlog
 
 import (
 	"bytes"
@@ -13,7 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/ringd/ringd/cluster/internal/boltfile"
+	"github.com/ringd/ringd/cluster/raftlog/internal/boltfile"
 )
 
 // A loss of power while the log's file is being created leaves a torn file under another name.
@@ -51,7 +51,7 @@ func contentOf(t *testing.T, path string) (all []string) {
 // The flip must be found, or change nothing.
 func TestFlippedBitsInTheLogFile(t *testing.T) {
 	t.Parallel()
-	s := must(newLogStorage(idleHost(t).node.nodeBase, ""))
+	s := must(newLogStorage(idleHost(t).Disk, ""))
 	f := must(s.open())
 	var entries []*raft.Log
 	for i := range uint64(6) { // enough for a branch page
@@ -109,7 +109,7 @@ func TestIntactLogFilesPass(t *testing.T) {
 // TestLogFileTruncatedWhileOpen checks that SIGBUS ends the member with an error that names the file.
 func TestLogFileTruncatedWhileOpen(t *testing.T) {
 	h := idleHost(t)
-	f := must(must(newLogStorage(h.node.nodeBase, "")).open())
+	f := must(must(newLogStorage(h.Disk, "")).open())
 	defer f.Close()
 	check(t, os.Truncate(f.path, 2*int64(os.Getpagesize())))
 	mustSay(t, f.GetLog(1, new(raft.Log)), f.path)
@@ -119,7 +119,7 @@ func TestLogFileTruncatedWhileOpen(t *testing.T) {
 // If only the sync of its meta page fails, bbolt returns an error for a transaction that has taken effect.
 func TestFailedWriteThatTookEffectEndsTheMember(t *testing.T) {
 	h := idleHost(t)
-	f := must(must(newLogStorage(h.node.nodeBase, "")).open())
+	f := must(must(newLogStorage(h.Disk, "")).open())
 	defer f.Close()
 	wantEqual(t, "a write without effect", f.write(func() error { return syscall.ENOSPC }), error(syscall.ENOSPC))
 	check(t, f.StoreLog(&raft.Log{Index: 1, Term: 1}))

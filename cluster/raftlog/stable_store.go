@@ -1,4 +1,4 @@
-package cluster
+package raftlog
 
 import (
 	"bytes"
@@ -23,10 +23,10 @@ var (
 // errAbstains is the reason why a member that has lost its log does not vote.
 var errAbstains = errors.New("this member lost its raft log, and can't vote until it has caught up")
 
-// raftStableStore keeps raft's term and vote on disk. If a write fails, it passes the error to a
+// stableStore keeps raft's term and vote on disk. If a write fails, it passes the error to a
 // callback that shuts the member down, and stops the calling goroutine with runtime.Goexit. Raft
 // itself would carry on after a failed write of a vote, and panic after a failed write of a term.
-type raftStableStore struct {
+type stableStore struct {
 	raft.StableStore
 	failed func(error)
 	// running is false while raft is being started, and true once raft's own goroutines call this
@@ -40,8 +40,8 @@ type raftStableStore struct {
 }
 
 // openStableStore wraps store, and reads from it whether the member may vote.
-func openStableStore(store raft.StableStore, failed func(error)) (*raftStableStore, error) {
-	t := &raftStableStore{StableStore: store, failed: failed}
+func openStableStore(store raft.StableStore, failed func(error)) (*stableStore, error) {
+	t := &stableStore{StableStore: store, failed: failed}
 	abstains, err := store.GetUint64(keyAbstains)
 	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return nil, err
@@ -51,10 +51,10 @@ func openStableStore(store raft.StableStore, failed func(error)) (*raftStableSto
 }
 
 // mayVote reports whether the member votes.
-func (t *raftStableStore) mayVote() bool { return !t.abstains.Load() }
+func (t *stableStore) mayVote() bool { return !t.abstains.Load() }
 
 // abstain records on disk whether the member abstains from voting.
-func (t *raftStableStore) abstain(abstains bool) error {
+func (t *stableStore) abstain(abstains bool) error {
 	value := uint64(0)
 	if abstains {
 		value = 1
@@ -67,7 +67,7 @@ func (t *raftStableStore) abstain(abstains bool) error {
 }
 
 // SetUint64 implements raft.StableStore.
-func (t *raftStableStore) SetUint64(key []byte, value uint64) error {
+func (t *stableStore) SetUint64(key []byte, value uint64) error {
 	if !bytes.Equal(key, keyVoteTerm) {
 		return t.written(key, t.StableStore.SetUint64(key, value))
 	}
@@ -82,7 +82,7 @@ func (t *raftStableStore) SetUint64(key []byte, value uint64) error {
 // raft passes the term first. In raft's order, a crash between the writes would pair the new term
 // with an earlier candidate, and raft would vote for that candidate without checking its log. In
 // this order, a crash leaves a vote in a past term, which can't elect anybody.
-func (t *raftStableStore) Set(key, value []byte) error {
+func (t *stableStore) Set(key, value []byte) error {
 	err := t.StableStore.Set(key, value)
 	if err == nil && bytes.Equal(key, keyVoteCandidate) {
 		err = t.StableStore.SetUint64(keyVoteTerm, t.voteTerm)
@@ -90,7 +90,7 @@ func (t *raftStableStore) Set(key, value []byte) error {
 	return t.written(key, err)
 }
 
-func (t *raftStableStore) written(key []byte, err error) error {
+func (t *stableStore) written(key []byte, err error) error {
 	if err != nil && t.running.Load() {
 		t.failed(fmt.Errorf("the disk could not be written: the log's %s could not be saved: %w", key, err))
 		runtime.Goexit()

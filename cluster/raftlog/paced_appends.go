@@ -1,7 +1,6 @@
-package cluster
+package raftlog
 
 import (
-	"context"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -59,22 +58,22 @@ func paceOf(servers []raft.Server, id raft.ServerID) time.Duration {
 // delayDial delays the leader's dialing of a non-voter in a large cluster, because a new
 // leader must first reach the voters, before its lease ends. The delay is random, and longer while
 // gossip considers the non-voter dead.
-func (cs *consensus) delayDial(ctx context.Context, id ring.MemberID) {
+func (s *streamLayer) delayDial(id ring.MemberID) {
 	const spreadPauses, unseenPauses = 4, 30
-	pause := paceOf(cs.servers(), raft.ServerID(id.String()))
+	pause := paceOf(s.servers(), raft.ServerID(id.String()))
 	if pause == 0 {
 		return
 	}
-	clock.Sleep(ctx, rand.N(spreadPauses*pause))
-	for i := 0; i < unseenPauses && !cs.peers.gossip.Load().Sees(id); i++ {
-		clock.Sleep(ctx, clock.UntilTick(pause))
+	clock.Sleep(s.ctx, rand.N(spreadPauses*pause))
+	for i := 0; i < unseenPauses && !s.config.IsAlive(id); i++ {
+		clock.Sleep(s.ctx, clock.UntilTick(pause))
 	}
 }
 
-// servers returns the servers in the raft configuration, or nil if raft is not running.
-func (cs *consensus) servers() []raft.Server {
-	if l := cs.raft.Load(); l != nil {
-		return l.raft.GetConfiguration().Configuration().Servers
+// servers returns the servers in the raft configuration, or nil if raft has not started yet.
+func (l *Log) servers() []raft.Server {
+	if r := l.started.Load(); r != nil {
+		return r.GetConfiguration().Configuration().Servers
 	}
 	return nil
 }

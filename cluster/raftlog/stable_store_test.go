@@ -1,4 +1,4 @@
-package cluster
+package raftlog
 
 import (
 	"errors"
@@ -34,7 +34,7 @@ func TestVoteIsWhole(t *testing.T) {
 	for writes := range 3 {
 		store := &memory{values: map[string]string{"LastVoteTerm": "3", "LastVoteCand": "before"}, writes: writes}
 		var told error
-		terms := &raftStableStore{StableStore: store, failed: func(err error) { told = err }}
+		terms := &stableStore{StableStore: store, failed: func(err error) { told = err }}
 		terms.running.Store(true)
 		var voting sync.WaitGroup
 		voting.Go(func() { // as raft does
@@ -62,7 +62,7 @@ func (broken) SetUint64([]byte, uint64) error { return errors.New("input/output 
 // would panic.
 func TestTermsThatCantBeWritten(t *testing.T) {
 	told := make(chan error, 1)
-	store := &raftStableStore{StableStore: broken{}, failed: func(err error) { told <- err }}
+	store := &stableStore{StableStore: broken{}, failed: func(err error) { told <- err }}
 	if err := store.SetUint64([]byte("CurrentTerm"), 1); err == nil {
 		t.Error("who starts raft is not told")
 	}

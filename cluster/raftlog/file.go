@@ -1,4 +1,4 @@
-package cluster
+package raftlog
 
 import (
 	"bytes"
@@ -16,7 +16,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/ringd/ringd/cluster/datadir"
-	"github.com/ringd/ringd/cluster/internal/boltfile"
+	"github.com/ringd/ringd/cluster/raftlog/internal/boltfile"
 )
 
 // logFileName is the bbolt file with the entries, the term and the vote, in the directory of a raft log.

@@ -1,4 +1,4 @@
-package cluster
+package raftlog
 
 import (
 	"cmp"
@@ -17,7 +17,7 @@ import (
 // A vote moves in two steps: a member in a zone with few voters is promoted, and then a member in
 // the zone with the most voters is demoted. The first step requires all voters to be up, so that
 // neither step endangers the majority.
-func (l *raftLog) spreadVotes(
+func (l *Log) spreadVotes(
 	s *state.State, suffrage map[ring.MemberID]raft.ServerSuffrage, isFollower func(ring.MemberID) bool,
 ) (bool, error) {
 	var voters, others []ring.MemberID // without the leader, which keeps its vote
@@ -32,13 +32,13 @@ func (l *raftLog) spreadVotes(
 			others = append(others, id)
 		}
 	}
-	if 1+len(voters) < votersMax {
+	if 1+len(voters) < VotersMax {
 		return false, nil
 	}
 	votesAround := func(id ring.MemberID) int { return inZone[s.Members[id].Zone] }
 	isDown := func(id ring.MemberID) bool { return !isFollower(id) }
 	giver := slices.MaxFunc(voters, func(a, b ring.MemberID) int { return cmp.Compare(votesAround(a), votesAround(b)) })
-	if 1+len(voters) > votersMax {
+	if 1+len(voters) > VotersMax {
 		if i := slices.IndexFunc(voters, isDown); i >= 0 {
 			giver = voters[i]
 		}

@@ -1,4 +1,4 @@
-package cluster
+package raftlog
 
 import (
 	"errors"
@@ -20,30 +20,30 @@ const damagedDir = "damaged"
 
 // logStorage is the directory of one raft log, with its logFile and its snapshots.
 type logStorage struct {
-	*nodeBase
+	Disk
 	name      string // see state.State.Log
 	dir       string
 	snapshots snapshotStore
 }
 
 // newLogStorage creates the directory of the named log, unless it exists.
-func newLogStorage(b *nodeBase, name string) (*logStorage, error) {
-	dir := b.config.Dir.Path(datadir.LogDir(name))
+func newLogStorage(disk Disk, name string) (*logStorage, error) {
+	dir := disk.Dir.Path(datadir.LogDir(name))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("creating the log directory: %w", err)
 	}
-	files, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, liblog.ForRaft(b.log))
+	files, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, liblog.ForRaft(disk.Logger))
 	if err != nil {
 		return nil, err
 	}
-	return &logStorage{b, name, dir, snapshotStore{files, filepath.Join(dir, snapshotsDir)}}, nil
+	return &logStorage{disk, name, dir, snapshotStore{files, filepath.Join(dir, snapshotsDir)}}, nil
 }
 
 func (s *logStorage) filePath() string { return filepath.Join(s.dir, logFileName) }
 
 // noted returns the summary of this log in the member's progress. It is zero if there is none.
 func (s *logStorage) noted() datadir.LogSummary {
-	if noted := s.progress.Get().Log; noted.Name == s.name {
+	if noted := s.Progress.Get().Log; noted.Name == s.name {
 		return noted
 	}
 	return datadir.LogSummary{}
@@ -57,29 +57,29 @@ func (s *logStorage) open() (*logFile, error) {
 		return nil, fmt.Errorf("the log's file can't be opened: %w; if that lasts, remove %s and start again: the member then copies the log from the others",
 			err, s.filePath())
 	case errors.Is(damage, errLogRolledBack):
-		event.DiskRolledBack.Report(s.log, "raft_log", true)
+		event.DiskRolledBack.Report(s.Logger, "raft_log", true)
 		err = s.discard()
 	case damage != nil:
-		event.RaftLogDamaged.Report(s.log, "log", s.dir, "error", damage)
+		event.RaftLogDamaged.Report(s.Logger, "log", s.dir, "error", damage)
 		err = s.discard()
 	case datadir.IsMissing(s.filePath()):
 		err = createLogFile(s.filePath(), nil)
 	}
 	// Bbolt syncs its file, but not the directory that contains the file.
-	if err := errors.Join(err, durable.SyncDir(s.dir), durable.SyncDir(s.config.Dir.Root())); err != nil {
+	if err := errors.Join(err, durable.SyncDir(s.dir), durable.SyncDir(s.Dir.Root())); err != nil {
 		return nil, err
 	}
 	f, err := openLogFile(s.filePath(), false)
 	if err != nil {
 		return nil, err
 	}
-	f.crashed = func(err error) { s.fail(fmt.Errorf("%w: start the member again, and it checks the file", err)) }
+	f.crashed = func(err error) { s.Failed(fmt.Errorf("%w: start the member again, and it checks the file", err)) }
 	f.written = func(summary datadir.LogSummary) {
 		summary.Name = s.name
-		s.progress.Advance(func(p *datadir.Progress) { p.Log = summary })
-		s.logWritten(summary)
+		s.Progress.Advance(func(p *datadir.Progress) { p.Log = summary })
+		s.Written(summary)
 	}
-	if err := errors.Join(s.announce(f), f.addChecksums(), s.snapshots.addChecksums(s.log)); err != nil {
+	if err := errors.Join(s.announce(f), f.addChecksums(), s.snapshots.addChecksums(s.Logger)); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
@@ -94,10 +94,10 @@ func (s *logStorage) announce(f *logFile) error {
 	current.Name = s.name
 	found := current
 	found.Transaction-- // opening the file has committed one
-	if err := s.logOpened(found); err != nil {
+	if err := s.Opened(found); err != nil {
 		return err
 	}
-	s.logWritten(current)
+	s.Written(current)
 	return nil
 }
 
@@ -106,7 +106,7 @@ var errLogRolledBack = errors.New("another member has seen later writes of this 
 // checkNotRolledBack returns errLogRolledBack if a witness has seen the log further on than f.
 func (s *logStorage) checkNotRolledBack(f *logFile) error {
 	has, err := f.summary()
-	if err == nil && has.IsBefore(s.positions.seenLog(s.name)) {
+	if err == nil && has.IsBefore(s.Seen(s.name)) {
 		return errLogRolledBack
 	}
 	return err
@@ -117,12 +117,12 @@ func (s *logStorage) checkNotRolledBack(f *logFile) error {
 func (s *logStorage) findDamage() (damage, err error) {
 	// Each start of a member is recorded through raft. So if this member has a recorded start, the
 	// cluster's original raft log (whose name is "") must not be empty.
-	hadEntries := s.name == "" && s.config.Dir.Starts().Count > 0
+	hadEntries := s.name == "" && s.Dir.Starts().Count > 0
 	f, err := openLogFile(s.filePath(), true)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		isNew := !hadEntries && s.noted().Transaction == 0 && datadir.IsMissing(filepath.Join(s.dir, damagedDir))
-		if isNew && s.positions.seenLog(s.name).Transaction > 0 {
+		if isNew && s.Seen(s.name).Transaction > 0 {
 			return errLogRolledBack, nil // The disk is from before the recovery that began this log.
 		}
 		if isNew {
@@ -167,9 +167,9 @@ func (s *logStorage) discard() error {
 	if err := durable.MakeDir(s.snapshots.dir); err != nil {
 		return err
 	}
-	noted, seen := s.noted(), s.positions.seenLog(s.name)
+	noted, seen := s.noted(), s.Seen(s.name)
 	next := datadir.LogSummary{Name: s.name, Discards: max(noted.Discards, seen.Discards) + 1, Term: max(noted.Term, seen.Term)}
-	if err := s.progress.TakeBack(func(p *datadir.Progress) { p.Log = next }); err != nil {
+	if err := s.Progress.TakeBack(func(p *datadir.Progress) { p.Log = next }); err != nil {
 		return err
 	}
 	return createLogFile(s.filePath(), map[string]uint64{

@@ -1,4 +1,4 @@
-package cluster
+package raftlog
 
 import (
 	"errors"
@@ -14,8 +14,8 @@ import (
 	"github.com/ringd/ringd/internal/base/event"
 )
 
-// raftLogStore keeps the entries of raft's log on disk.
-type raftLogStore struct {
+// logStore keeps the entries of raft's log on disk.
+type logStore struct {
 	raft.LogStore
 	snapshots snapshotStore
 	log       *slog.Logger
@@ -33,7 +33,7 @@ type raftLogStore struct {
 }
 
 // hangs reports whether a write has been in progress for longer than d.
-func (e *raftLogStore) hangs(d time.Duration) bool {
+func (e *logStore) hangs(d time.Duration) bool {
 	began := e.writing.Load()
 	return began != nil && clock.Now().Sub(*began) > d
 }
@@ -41,7 +41,7 @@ func (e *raftLogStore) hangs(d time.Duration) bool {
 // StoreLogs implements raft.LogStore. Raft usually survives a failed write, because the leader
 // sends the entries again. The exception is a write that follows the deletion of the log's end:
 // raft then assumes that the deleted entries still exist. In that case the member shuts down.
-func (e *raftLogStore) StoreLogs(logs []*raft.Log) error {
+func (e *logStore) StoreLogs(logs []*raft.Log) error {
 	now := clock.Now()
 	e.writing.Store(&now)
 	err := e.LogStore.StoreLogs(logs)
@@ -63,7 +63,7 @@ func (e *raftLogStore) StoreLogs(logs []*raft.Log) error {
 
 // GetLog implements raft.LogStore. Raft panics if a committed entry can't be read. Here the member
 // shuts down with an error instead, and checks its log at the next start.
-func (e *raftLogStore) GetLog(index uint64, into *raft.Log) error {
+func (e *logStore) GetLog(index uint64, into *raft.Log) error {
 	err := e.LogStore.GetLog(index, into)
 	if err != nil && !errors.Is(err, raft.ErrLogNotFound) && e.running.Load() {
 		e.failed(fmt.Errorf("entry %d of the log can't be read: %w: start the member again, and it checks the log", index, err))
@@ -78,7 +78,7 @@ func (e *raftLogStore) GetLog(index uint64, into *raft.Log) error {
 // When raft compacts the head of the log, DeleteRange keeps all entries after the oldest snapshot,
 // so that this snapshot is usable if the newer ones are corrupt. It keeps the whole log until there
 // are snapshotsKept snapshots.
-func (e *raftLogStore) DeleteRange(from, to uint64) error {
+func (e *logStore) DeleteRange(from, to uint64) error {
 	last, err := e.LastIndex()
 	if err != nil {
 		return err
