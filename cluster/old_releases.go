@@ -23,17 +23,15 @@ import (
 // sharedWireVersion is the wire version of both release 0.7 and release 0.8.
 const sharedWireVersion = 11
 
-var errOldRelease = errors.New("runs a release older than 0.8")
-
 // OldReleaseError returns the error of a Transport's call to addr, if the member there shares no wire version
 // with this one. It has replica.ReasonOtherCluster, so that it ends no member that already runs.
 func OldReleaseError(addr string) error {
-	return fmt.Errorf("the member at %s %w: %w", addr, errOldRelease, replica.ReasonOtherCluster.Errorf("%s", version.UpgradeStep))
+	return fmt.Errorf("the member at %s %w: %w", addr, version.ErrOldRelease, replica.ReasonOtherCluster.Errorf("%s", version.UpgradeStep))
 }
 
 // oldMemberError returns the refusal of a start, because the named member runs release 0.7.
 func oldMemberError(name string) error {
-	return replica.Errorf(replica.KindPrecondition, "member %s %v: %s", name, errOldRelease, version.UpgradeStep)
+	return replica.Errorf(replica.KindPrecondition, "%v", version.OldReleaseError("member "+name))
 }
 
 // checkCallerRelease refuses a member of release 0.7 that joins or starts. It lets other calls pass,
@@ -57,7 +55,7 @@ func checkNotAmongOldReleases(replies []addressedResponse) (refusal error) {
 		if r.err == nil {
 			return nil
 		}
-		if errors.Is(r.err, errOldRelease) {
+		if errors.Is(r.err, version.ErrOldRelease) {
 			refusal = r.err
 		}
 	}

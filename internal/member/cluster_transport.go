@@ -7,6 +7,7 @@ import (
 	"net"
 
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/internal/base/version"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -21,7 +22,7 @@ var _ cluster.Transport = clusterTransport{}
 // Call implements cluster.Transport.
 func (t clusterTransport) Call(ctx context.Context, addr, kind string, body []byte) ([]byte, error) {
 	out, err := t.Transport.Call(ctx, addr, kind, body)
-	if errors.Is(err, peer.ErrOldRelease) {
+	if errors.Is(err, version.ErrOldRelease) {
 		return nil, cluster.OldReleaseError(addr)
 	}
 	if errors.Is(err, peer.ErrRefused) {

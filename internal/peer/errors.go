@@ -3,6 +3,8 @@ package peer
 import (
 	"errors"
 	"fmt"
+
+	"github.com/ringd/ringd/internal/base/version"
 )
 
 // The reasons why a request has no answer, in addition to wire.ErrUnsendable.
@@ -27,9 +29,6 @@ var (
 	// ErrOtherLog means that the member uses a different raft log than the dialer, as after a disaster
 	// recovery. Such an error is also an ErrRefused.
 	ErrOtherLog = errors.New("the member uses a different raft log")
-	// ErrOldRelease means that the dialed member runs a release up to 0.6, which shares no version of the
-	// protocol with this one. Such an error is also an ErrRefused.
-	ErrOldRelease = errors.New("the member runs a release older than 0.8")
 	// ErrClosed means that the transport was closed. For requests, it is wrapped in ErrUnreachable.
 	ErrClosed = errors.New("the transport is closed")
 )
@@ -55,7 +54,7 @@ func MayHaveArrived(err error) bool {
 type refusalError struct {
 	reason       string
 	otherLog     bool // the error also matches ErrOtherLog
-	isOldRelease bool // the error also matches ErrOldRelease
+	isOldRelease bool // the error also matches version.ErrOldRelease
 	// isTemporary is true if the refusal is normal while a member starts, and ends by itself.
 	isTemporary bool
 }
@@ -64,13 +63,18 @@ func refuse(format string, args ...any) error {
 	return &refusalError{reason: fmt.Sprintf(format, args...)}
 }
 
+// refuseOldRelease refuses a member of a release up to 0.6, which shares no version of the protocol with this one.
+func refuseOldRelease(subject string) *refusalError {
+	return &refusalError{reason: version.OldReleaseError(subject).Error(), isOldRelease: true}
+}
+
 func refuseForNow(format string, args ...any) error {
 	return &refusalError{reason: fmt.Sprintf(format, args...), isTemporary: true}
 }
 
 func (r *refusalError) Error() string { return "refused: " + r.reason }
 func (r *refusalError) Is(target error) bool {
-	return target == ErrRefused || (target == ErrOtherLog && r.otherLog) || (target == ErrOldRelease && r.isOldRelease)
+	return target == ErrRefused || (target == ErrOtherLog && r.otherLog) || (target == version.ErrOldRelease && r.isOldRelease)
 }
 
 // needsOperator reports whether err lasts until an operator removes its cause.

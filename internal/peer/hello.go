@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ringd/ringd/internal/base/version"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/ring"
@@ -75,7 +74,7 @@ func (t *Transport) parseHello(in *peerpb.Hello) (hello, error) {
 	h.wire = min(t.config.WireMax, in.GetWireMax())
 	h.directRaft = in.GetDirectRaft()
 	if h.wire < wire.VersionMin {
-		return h, refuse("member %v runs a release older than 0.8: %s", h.member, version.UpgradeStep)
+		return h, refuseOldRelease("member " + h.member.String())
 	}
 	if h.wire < in.GetWireMin() {
 		return h, refuse("member %v speaks versions %d to %d of the protocol between members, and this one %d to %d: upgrade the older one first",

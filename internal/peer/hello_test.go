@@ -180,8 +180,11 @@ func TestOldReleaseIsRefusedWithTheUpgradeStep(t *testing.T) {
 	}
 	const answer = "member 2 speaks versions 11 to 12 of the protocol between members, and this one 4 to 10: upgrade the older one first"
 	err = fromStatus(status.Error(codes.FailedPrecondition, answer))
-	if !errors.Is(err, ErrOldRelease) || !needsOperator(err) || !strings.HasSuffix(err.Error(), version.UpgradeStep) {
+	if !errors.Is(err, version.ErrOldRelease) || !needsOperator(err) || !strings.HasSuffix(err.Error(), version.UpgradeStep) {
 		t.Errorf("its answer becomes: %v", err)
+	}
+	if err := fromStatus(toStatus(refuse(answer))); errors.Is(err, version.ErrOldRelease) {
+		t.Errorf("the same words from a later release become: %v", err)
 	}
 }
 

@@ -4,14 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
-	"github.com/ringd/ringd/internal/base/version"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/peer/wire"
 )
@@ -119,11 +117,9 @@ func refusalFrom(st *status.Status) *refusalError {
 			return &refusalError{reason: st.Message(), isTemporary: !e.GetLasting()}
 		}
 	}
-	// Releases up to 0.6 send no details. They refuse this member's hello with advice that no longer works.
-	if strings.HasSuffix(st.Message(), "upgrade the older one first") {
-		return &refusalError{reason: fmt.Sprintf("%v: %s", ErrOldRelease, version.UpgradeStep), isOldRelease: true}
-	}
-	return &refusalError{reason: st.Message()}
+	// Only releases up to 0.6 send no details. They check the version of a hello first, so that is what they
+	// have refused. Their own text has advice that no longer works.
+	return refuseOldRelease("the member")
 }
 
 // toStatus translates an error to the gRPC status from which fromStatus restores it.

@@ -3,6 +3,8 @@
 package version
 
 import (
+	"errors"
+	"fmt"
 	"regexp"
 	"runtime/debug"
 	"strconv"
@@ -19,6 +21,15 @@ const Unknown = Base + "+dev"
 
 // UpgradeStep tells an operator what to do about a member that runs a release older than 0.8.
 const UpgradeStep = "stop all members and then start the new release, or upgrade to 0.8 first (docs/upgrading.md)"
+
+// ErrOldRelease is wrapped by each refusal that OldReleaseError returns. Its text follows the name of a member.
+var ErrOldRelease = errors.New("runs a release older than 0.8")
+
+// OldReleaseError returns the refusal of a member that this release can't run beside, with UpgradeStep. The
+// subject names that member, as in "member a".
+func OldReleaseError(subject string) error {
+	return fmt.Errorf("%s %w: %s", subject, ErrOldRelease, UpgradeStep)
+}
 
 const modulePath = "github.com/ringd/ringd"
 
