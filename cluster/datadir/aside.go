@@ -45,7 +45,7 @@ func SetAside(dir string, member ring.MemberID) (kept string, err error) {
 	if err := os.MkdirAll(aside, 0o700); err != nil {
 		return "", fmt.Errorf("setting aside the data directory: %w", err)
 	}
-	_, err = FinishAside(dir, member)
+	_, err = finishAside(dir, member)
 	return kept, err
 }
 
@@ -56,9 +56,9 @@ func hasLeft(dir string, member ring.MemberID) bool {
 	return err == nil && Verify(raw) == nil && s.Left[member]
 }
 
-// FinishAside completes a SetAside that has begun, if there is one. It reports whether it moved the
+// finishAside completes a SetAside that has begun, if there is one. It reports whether it moved the
 // member's files.
-func FinishAside(dir string, member ring.MemberID) (hasMoved bool, err error) {
+func finishAside(dir string, member ring.MemberID) (hasMoved bool, err error) {
 	entries, _ := os.ReadDir(filepath.Join(dir, formerDir)) // Usually this directory does not exist.
 	for _, e := range entries {
 		path := filepath.Join(dir, formerDir, e.Name())

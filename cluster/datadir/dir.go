@@ -87,7 +87,7 @@ func Open(path, name string) (*Dir, error) {
 	if err := durable.SyncDir(filepath.Dir(filepath.Clean(path))); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return nil, fmt.Errorf("syncing the parent of the data directory: %w", err)
 	}
-	if err := CheckOwner(path); err != nil {
+	if err := checkOwner(path); err != nil {
 		return nil, err
 	}
 	lock, err := Lock(path)
@@ -106,7 +106,7 @@ func Open(path, name string) (*Dir, error) {
 // neither changed nor closed.
 func Read(path, name string) (*Dir, error) {
 	d := &Dir{path: path}
-	if err := CheckOwner(path); err != nil {
+	if err := checkOwner(path); err != nil {
 		return d, err
 	}
 	return d, d.load(name, func(string, any) error { return nil })
@@ -142,7 +142,7 @@ func (d *Dir) open(name string) error {
 			return err
 		}
 	}
-	if hasMoved, err := FinishAside(d.path, d.ID()); err != nil || !hasMoved {
+	if hasMoved, err := finishAside(d.path, d.ID()); err != nil || !hasMoved {
 		return err
 	}
 	return d.load(name, d.write)

@@ -40,8 +40,8 @@ func Lock(dir string) (io.Closer, error) {
 	return lock, nil
 }
 
-// LockReadOnly is like Lock, but writes nothing. Its error wraps fs.ErrNotExist if there is no LockFile.
-func LockReadOnly(dir string) (io.Closer, error) { return tryLock(dir, os.O_RDONLY) }
+// lockReadOnly is like Lock, but writes nothing. Its error wraps fs.ErrNotExist if there is no LockFile.
+func lockReadOnly(dir string) (io.Closer, error) { return tryLock(dir, os.O_RDONLY) }
 
 func tryLock(dir string, openFlag int) (io.Closer, error) {
 	lock := flock.New(filepath.Join(dir, LockFile), flock.SetFlag(openFlag))

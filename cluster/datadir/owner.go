@@ -19,9 +19,9 @@ const (
 	mayWrite = 2
 )
 
-// CheckOwner returns an error if this process can't use one of a member's files, because another user owns
+// checkOwner returns an error if this process can't use one of a member's files, because another user owns
 // it. A single start as root leaves such files. It ignores all other faults, and files that are not ringd's.
-func CheckOwner(dir string) error {
+func checkOwner(dir string) error {
 	return fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrPermission) {
 			return checkOwnerOf(dir, name)

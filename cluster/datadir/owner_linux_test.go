@@ -49,7 +49,7 @@ func TestCheckOwner(t *testing.T) {
 			must(t, os.Chmod(dir, 0o700))
 
 			must(t, syscall.Setresuid(row.uid, row.uid, 0))
-			err := CheckOwner(dir)
+			err := checkOwner(dir)
 			must(t, syscall.Setresuid(0, 0, 0))
 
 			if row.want == "" {

@@ -48,7 +48,7 @@ func OpenSalvage(path string) (*SalvageDir, error) {
 		return nil, replica.Errorf(replica.KindPrecondition, "%s has format %d, and this ringd reads %d",
 			d.Path(IdentityFile), d.identity.Format, dirFormat)
 	}
-	d.lock, err = LockReadOnly(d.path)
+	d.lock, err = lockReadOnly(d.path)
 	if inUse, ok := errors.AsType[*InUseError](err); ok {
 		return nil, replica.Errorf(replica.KindPrecondition,
 			"the data directory %s is in use by a ringd (process %s): the directory of a running member can't be salvaged",

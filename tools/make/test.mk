@@ -19,7 +19,7 @@ E2E := ./tests/e2e ./tests/everything $(E2E_IDLE)
 MODELS := ./internal/testing/model/...
 
 # The race detector would find nothing in these unit tests, because they start no goroutines.
-SEQUENTIAL := $(addprefix ./,internal/testing/sim ring replica replica/causal replica/crdt internal/base/sortkey vnode quorum handoff cluster/state \
+SEQUENTIAL := $(addprefix ./,internal/testing/sim ring replica replica/causal replica/crdt internal/base/sortkey vnode quorum handoff cluster/state cluster/datadir \
 	$(addprefix vnode/internal/,changelog hints history indexes records tree view) \
 	internal/feature/redis/command internal/format/resp internal/feature/redis/paged internal/feature/redis/value)
 # Nor in these, which test no code of the product in their own process.
