@@ -13,12 +13,14 @@ import (
 	"github.com/ringd/ringd/internal/testing/released"
 )
 
-const moveToChart = "Moving from the manifests to the chart"
+const (
+	moveToChart  = "Moving from the manifests to the chart"
+	ringctlInPod = "kubectl exec ringd-0 -- ringctl "
+)
 
 // chartToChart installs the chart and the image of the last release, with backups, and follows the manual to the present
 // ones. The backups from before and after that have to restore.
 func chartToChart(t *testing.T, c *cluster) {
-	const ringctl = "kubectl exec ringd-0 -- ringctl "
 	source, releaseImage := c.addRelease(t, released.Last)
 	c.node.Copy(t, source+"/"+chart, c.home()+"/released")
 	c.prepareBackups(t)
@@ -31,9 +33,9 @@ func chartToChart(t *testing.T, c *cluster) {
 	c.expectImage(t, releaseImage)
 	numbers := make(map[string]int) // of the backups, by the value that they have
 	backUp := func(value string) {
-		c.run(t, ringctl+"put carts "+value+" "+value)
+		c.run(t, ringctlInPod+"put carts "+value+" "+value)
 		var made struct{ Number int }
-		must(t, json.Unmarshal([]byte(c.run(t, ringctl+"backup now --output=json 2>warnings || { cat warnings; false; }")), &made))
+		must(t, json.Unmarshal([]byte(c.run(t, ringctlInPod+"backup now --output=json 2>warnings || { cat warnings; false; }")), &made))
 		numbers[value] = made.Number
 	}
 	backUp("milk")
@@ -47,8 +49,8 @@ func chartToChart(t *testing.T, c *cluster) {
 	}
 	backUp("tea")
 	for value, number := range numbers {
-		c.run(t, fmt.Sprintf("%s restore --number %d --bucket carts --into %s", ringctl, number, value))
-		if got := c.run(t, ringctl+"get "+value+" "+value+" 2>warnings"); got != value {
+		c.run(t, fmt.Sprintf("%s restore --number %d --bucket carts --into %s", ringctlInPod, number, value))
+		if got := c.run(t, ringctlInPod+"get "+value+" "+value+" 2>warnings"); got != value {
 			t.Errorf("backup %d restores %q, not %q", number, got, value)
 		}
 	}
@@ -56,7 +58,7 @@ func chartToChart(t *testing.T, c *cluster) {
 }
 
 func releaseToManifestsToChart(t *testing.T, c *cluster) {
-	c.installRelease(t)
+	c.installOldManifests(t)
 	c.run(t, `cp --recursive deploy/kubernetes manifests
 		sed --in-place '/^ *affinity:/d' manifests/statefulset.yaml # There is only one node.
 		kubectl -n ringd apply -f manifests/`)
@@ -66,7 +68,7 @@ func releaseToManifestsToChart(t *testing.T, c *cluster) {
 }
 
 func releaseToChart(t *testing.T, c *cluster) {
-	c.installRelease(t)
+	c.installOldManifests(t)
 	c.follow(t, moveToChart, 3)
 	c.checkMoved(t)
 	// The chart has to own all that it needs for an upgrade, and the members have to know their StatefulSet.
@@ -88,20 +90,28 @@ func (c *cluster) addRelease(t *testing.T, commit string) (source, releaseImage 
 	return source, releaseImage
 }
 
-// installRelease installs the last release that had no chart from its manifests, and begins to write.
-// Its Service has only gRPC.
-func (c *cluster) installRelease(t *testing.T) {
-	source, releaseImage := c.addRelease(t, released.Sites)
-	c.node.Copy(t, source+"/deploy/kubernetes", c.home()+"/released")
+// installOldManifests installs the last release that had no chart from its manifests. It then upgrades to the manifests
+// of release 0.8, because the present release refuses members of an earlier one. The Go client needs 0.8 too, so the
+// writers begin only then.
+func (c *cluster) installOldManifests(t *testing.T) {
 	c.run(t, "kubectl create namespace ringd")
 	c.standInForCertManager(t)
-	c.run(t, `kubectl create secret generic ringd-admin --from-literal=password='a password for tests'
-		sed --in-place 's|image: localhost/ringd |image: `+releaseImage+` |' released/statefulset.yaml
-		kubectl apply -f released/`)
+	c.run(t, "kubectl create secret generic ringd-admin --from-literal=password='a password for tests'")
+	c.applyRelease(t, released.Sites)
+	c.run(t, ringctlInPod+"put carts alice milk")
+	c.applyRelease(t, released.Audits)
+	c.write(t, c.access(t).allRoutes(t))
+	c.readBack(t)
+}
+
+// applyRelease applies the manifests of a release, and waits until all pods run it.
+func (c *cluster) applyRelease(t *testing.T, commit string) {
+	source, releaseImage := c.addRelease(t, commit)
+	c.node.Copy(t, source+"/deploy/kubernetes", c.home()+"/"+commit)
+	c.run(t, `sed --in-place --regexp-extended 's|image: "?localhost/ringd"?|image: `+releaseImage+`|' `+commit+`/statefulset.yaml
+		kubectl apply -f `+commit+`/`)
 	c.settle(t, 3)
 	c.expectImage(t, releaseImage)
-	c.write(t, c.access(t).goRoutes(t))
-	c.readBack(t)
 }
 
 // standInForCertManager lets the API server accept the manifests' certificates, and makes the secrets that they ask for.
@@ -116,13 +126,14 @@ func (c *cluster) standInForCertManager(t *testing.T) {
 		kubectl create secret generic ringd-members --from-file=members`)
 }
 
-// checkMoved checks a cluster that has left the last release, and begins to write over the Service's new ports.
+// checkMoved checks a cluster that has come from installOldManifests to the present release.
 func (c *cluster) checkMoved(t *testing.T) {
 	t.Helper()
-	c.settle(t, 3)
+	c.check(t, 3)
 	c.expectImage(t, image)
-	c.write(t, c.access(t).otherRoutes())
-	c.readBack(t)
+	if got := c.run(t, ringctlInPod+"get carts alice 2>warnings"); got != "milk" {
+		t.Errorf("the value that the oldest release has stored is %q, not milk", got)
+	}
 }
 
 func (c *cluster) expectImage(t *testing.T, want string) {
