@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/ringd/ringd/bench/internal/stores"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/load"
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/released"
 )
@@ -87,11 +87,8 @@ func (c *dataset) baselineProgram(ctx context.Context, dir string) (string, erro
 		return "", err
 	}
 	into := filepath.Join(dir, c.baseline)
-	cmd := exec.CommandContext(ctx, "go", "build", "-C", source, "-trimpath", "-buildvcs=false",
-		"-ldflags=-w", "-o", into+"/", "./cmd/ringd", "./cmd/ringctl")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%s: %w\n%s", cmd, err, out)
+	if err := process.Build(ctx, source, into+"/", "-buildvcs=false", "./cmd/ringd", "./cmd/ringctl"); err != nil {
+		return "", err
 	}
 	return filepath.Join(into, "ringd"), nil
 }

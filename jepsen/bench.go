@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringd/ringd/internal/testing/plants"
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
 	"github.com/ringd/ringd/jepsen/internal/nemesis"
 	"github.com/ringd/ringd/jepsen/internal/run"
@@ -75,7 +76,7 @@ func (b *testBench) compile(ctx context.Context, program string, list []*nemesis
 		return path, nil
 	}
 	path := filepath.Join(b.dir, fmt.Sprintf("ringd%d", len(b.built)))
-	args := []string{"build", "-tags", with, "-o", path}
+	args := []string{"-tags", with}
 	if b.plant != "" {
 		p, err := plants.Named(b.plant)
 		if err != nil {
@@ -87,8 +88,8 @@ func (b *testBench) compile(ctx context.Context, program string, list []*nemesis
 		}
 		args = append(args, "-overlay", overlay)
 	}
-	if out, err := exec.CommandContext(ctx, "go", append(args, program)...).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("building %s: %w\n%s", program, err, out)
+	if err := process.Build(ctx, ".", path, append(args, program)...); err != nil {
+		return "", err
 	}
 	b.built[key] = path
 	return path, nil
@@ -133,28 +134,19 @@ func (b *testBench) runValid(ctx context.Context, c run.Config) (run.Outcome, er
 	return r.Verdict.Outcome, err
 }
 
-// runInside makes a network and starts this program again on one of its hosts, where it makes the run.
-// It removes the network in any case.
-func (b *testBench) runInside(ctx context.Context, c run.Config) (outcome run.Outcome, err error) {
-	net, err := hosts.New()
+// runInside makes the run on a network of its own.
+func (b *testBench) runInside(ctx context.Context, c run.Config) (run.Outcome, error) {
+	err := onNetwork(func(base string, harness *hosts.Host) error {
+		ctx, cancel := context.WithTimeout(ctx, c.Longest())
+		defer cancel()
+		c.Network = base
+		err := b.runSelfOn(ctx, harness, c, insideName)
+		if _, hasRun := errors.AsType[*exec.ExitError](err); hasRun {
+			return nil // the run's directory has the outcome
+		}
+		return err
+	})
 	if err != nil {
-		return run.Broken, err
-	}
-	defer func() { err = errors.Join(err, net.Remove()) }()
-	c.Network = net.Base
-	h, err := net.AddHarness()
-	if err != nil {
-		return run.Broken, err
-	}
-	raw, err := json.Marshal(c)
-	if err != nil {
-		return run.Broken, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, c.Longest())
-	defer cancel()
-	err = b.runSelfOn(ctx, h, insideName, string(raw))
-	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) {
 		return run.Broken, err
 	}
 	r, err := run.Read(c.Dir)
@@ -170,13 +162,32 @@ func (b *testBench) runInside(ctx context.Context, c run.Config) (outcome run.Ou
 	return r.Verdict.Outcome, nil
 }
 
-// runSelfOn runs this program on a host, and waits for it.
-func (b *testBench) runSelfOn(ctx context.Context, h *hosts.Host, args ...string) error {
+// onNetwork makes a network, and calls do with its Base and with the host that no fault cuts off.
+// It removes the network in any case.
+func onNetwork(do func(base string, harness *hosts.Host) error) (err error) {
+	network, err := hosts.New()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, network.Remove()) }()
+	harness, err := network.AddHarness()
+	if err != nil {
+		return err
+	}
+	return do(network.Base, harness)
+}
+
+// runSelfOn runs this program on a host, and waits for it. Its last argument is config, as JSON.
+func (b *testBench) runSelfOn(ctx context.Context, h *hosts.Host, config any, args ...string) error {
+	encoded, err := json.Marshal(config)
+	if err != nil {
+		return err
+	}
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	line := slices.Concat(h.Enter(), []string{self}, args)
+	line := slices.Concat(h.Enter(), []string{self}, args, []string{string(encoded)})
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
 	cmd.Stdout, cmd.Stderr = b.out, os.Stderr
 	// The process is asked to end and gets time for that. It also ends if this process is killed.

@@ -88,7 +88,6 @@ func startRestartRun(t *testing.T) *restartRun {
 	mount := func(_ context.Context, m *cluster.Member) (func() error, error) {
 		mounting.Lock()
 		defer mounting.Unlock()
-		m.Args = append(m.Args, "--memory", "512MiB")
 		disk, err := faultfs.Mount(m.Dir, m.Dir+".disk")
 		if err != nil {
 			return nil, err
@@ -99,7 +98,7 @@ func startRestartRun(t *testing.T) *restartRun {
 	r.Cluster = cluster.New(cluster.Config{
 		Program: proctest.Binary(t, "ringd"), Data: filepath.Join(dir, "data"), Logs: filepath.Join(dir, "logs"),
 		Members: 3, Replicas: 3, Partitions: 8, IsSlow: true, Hooks: []cluster.Hook{mount},
-		Since: func() time.Duration { return time.Since(began) },
+		Args: []string{"--memory", "512MiB"}, Since: func() time.Duration { return time.Since(began) },
 	})
 	t.Cleanup(func() { r.must(r.Close()) })
 	r.must(r.Start(t.Context()))

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
@@ -80,7 +81,7 @@ func startCluster(t testing.TB, on []*hosts.Host) []*member {
 		m := &member{host: h, t: t, Process: proctest.New(t, name, filepath.Join(dir, name),
 			proctest.Host(h.IP), proctest.Wrap(h.Enter()...), proctest.Args("--insecure"))}
 		if i == 0 {
-			m.Start("--bootstrap", "--replicas", "3", "--partitions", "64")
+			m.Start(process.BootstrapArgs(3, 64)...)
 		} else {
 			m.Start("--join", members[0].At.GRPC)
 		}

@@ -164,25 +164,14 @@ func (w oneWriter) runAll(cmd *cobra.Command) error {
 }
 
 // runInside makes a run on a network of its own.
-func (w oneWriter) runInside(cmd *cobra.Command, b *testBench) (err error) {
-	network, err := hosts.New()
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, network.Remove()) }()
-	w.Network = network.Base
-	harness, err := network.AddHarness()
-	if err != nil {
-		return err
-	}
-	encoded, err := json.Marshal(w)
-	if err != nil {
-		return err
-	}
-	if err := b.runSelfOn(cmd.Context(), harness, cmd.Name(), "--"+insideName, string(encoded)); err != nil {
-		return fmt.Errorf("the run of seed %d: %w", w.Seed, err)
-	}
-	return nil
+func (w oneWriter) runInside(cmd *cobra.Command, b *testBench) error {
+	return onNetwork(func(base string, harness *hosts.Host) error {
+		w.Network = base
+		if err := b.runSelfOn(cmd.Context(), harness, w, cmd.Name(), "--"+insideName); err != nil {
+			return fmt.Errorf("the run of seed %d: %w", w.Seed, err)
+		}
+		return nil
+	})
 }
 
 // runHere makes a run in this process.

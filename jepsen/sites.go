@@ -79,30 +79,19 @@ func scenarioCommand(s sites.Scenario) *cobra.Command {
 
 // startScenario makes a network, and starts this program again on one of its hosts. If that process
 // fails, the error is an exitError with its code.
-func (b *testBench) startScenario(ctx context.Context, s sites.Scenario, c sites.Config) (err error) {
-	network, err := hosts.New()
-	if err != nil {
+func (b *testBench) startScenario(ctx context.Context, s sites.Scenario, c sites.Config) error {
+	return onNetwork(func(base string, harness *hosts.Host) (err error) {
+		c.Network = base
+		c.Ringd, err = b.build(ctx, "github.com/ringd/ringd/cmd/ringd", nil)
+		if err != nil {
+			return err
+		}
+		err = b.runSelfOn(ctx, harness, c, "sites", s.Name, "--"+insideName)
+		if ended, ok := errors.AsType[*exec.ExitError](err); ok && ended.Exited() {
+			return &exitError{code: ended.ExitCode()}
+		}
 		return err
-	}
-	defer func() { err = errors.Join(err, network.Remove()) }()
-	c.Network = network.Base
-	c.Ringd, err = b.build(ctx, "github.com/ringd/ringd/cmd/ringd", nil)
-	if err != nil {
-		return err
-	}
-	harness, err := network.AddHarness()
-	if err != nil {
-		return err
-	}
-	encoded, err := json.Marshal(c)
-	if err != nil {
-		return err
-	}
-	err = b.runSelfOn(ctx, harness, "sites", s.Name, "--"+insideName, string(encoded))
-	if ended, ok := errors.AsType[*exec.ExitError](err); ok && ended.Exited() {
-		return &exitError{code: ended.ExitCode()}
-	}
-	return err
+	})
 }
 
 func runScenario(cmd *cobra.Command, s sites.Scenario, encoded string) error {

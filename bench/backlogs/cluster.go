@@ -5,11 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/ringd/ringd/client"
@@ -40,7 +37,7 @@ func (c *cluster) start(ctx context.Context, kind string, n int) error {
 	if c.log, err = os.Create(c.dir + ".log"); err != nil {
 		return err
 	}
-	how := []string{"--bootstrap", "--replicas", strconv.Itoa(min(n, 3)), "--partitions", "16"}
+	how := process.BootstrapArgs(min(n, 3), 16)
 	for i := range n {
 		name := fmt.Sprint("m", i)
 		m := &process.Process{
@@ -70,9 +67,9 @@ func (c *cluster) start(ctx context.Context, kind string, n int) error {
 
 // run runs commands of ringctl.
 func (c *cluster) run(ctx context.Context, commands ...string) error {
+	ringctl := process.Ctl{Program: c.ringctl, Flags: []string{"--addr", c.members[0].At.GRPC}}
 	for _, command := range commands {
-		args := append(strings.Fields(command), "--addr", c.members[0].At.GRPC)
-		if out, err := exec.CommandContext(ctx, c.ringctl, args...).CombinedOutput(); err != nil {
+		if out, err := ringctl.Command(ctx, strings.Fields(command)...).CombinedOutput(); err != nil {
 			return fmt.Errorf("ringctl %s: %w: %s", command, err, out)
 		}
 	}
@@ -92,11 +89,11 @@ func (c *cluster) limit() (err error) {
 func (c *cluster) pause(ctx context.Context, d time.Duration) (err error) {
 	paused := c.members[max(len(c.members)-2, 0):]
 	for _, m := range paused {
-		err = errors.Join(err, m.Signal(syscall.SIGSTOP))
+		err = errors.Join(err, m.Pause())
 	}
 	clock.Sleep(ctx, d)
 	for _, m := range paused {
-		err = errors.Join(err, m.Signal(syscall.SIGCONT))
+		err = errors.Join(err, m.Resume())
 	}
 	return err
 }

@@ -3,13 +3,12 @@
 package kubetest
 
 import (
-	"os"
-	"os/exec"
 	"path"
 	"runtime"
 	"testing"
 
 	"github.com/ringd/ringd/deploy/box"
+	"github.com/ringd/ringd/internal/testing/process"
 )
 
 const (
@@ -20,12 +19,7 @@ const (
 // addImage builds the programs of a source tree, and gives the node an image of them, made by that tree's Dockerfile.
 func (n *node) addImage(t *testing.T, name, source string) {
 	bin := t.TempDir()
-	build := exec.CommandContext(t.Context(), "go", "build", "-C", source, "-buildvcs=false", "-o", bin)
-	build.Env = append(os.Environ(), "CGO_ENABLED=0") // the image has no C library
-	build.Args = append(build.Args, "./cmd/ringd", "./cmd/ringctl")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", build, err, out)
-	}
+	must(t, process.Build(t.Context(), source, bin, "-buildvcs=false", "./cmd/ringd", "./cmd/ringctl"))
 
 	dir := imageContext(name)
 	files := path.Join(dir, architecture)

@@ -66,10 +66,10 @@ func built(t *testing.T, name string) string {
 
 func ringctl(t *testing.T, dir string, args ...string) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), built(t, "ringctl"), args...)
-	cmd.Dir, cmd.Env = dir, []string{"HOME=" + dir}
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("ringctl %s: %v: %s", args, err, out)
+	ctl := process.IsolatedCtl(built(t, "ringctl"), dir)
+	ctl.Dir = dir
+	if r := ctl.Run(t.Context(), args...); r.Err != nil {
+		t.Fatalf("ringctl %s: %v\n%s", args, r.Err, r.Stdout)
 	}
 }
 

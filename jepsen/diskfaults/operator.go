@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/ringd/ringd/jepsen/internal/cluster"
+	"github.com/ringd/ringd/internal/testing/process"
 )
 
 // startsMax is how often the victim is started before its exits count as a refusal.
@@ -48,7 +48,7 @@ func (t *trial) restartVictim() {
 				return nil
 			}
 			o.starts++
-			if err := t.victim.Start(ctx); !errors.Is(err, cluster.ErrEnded) {
+			if err := t.victim.Start(ctx); !errors.Is(err, process.ErrEnded) {
 				return err
 			}
 			return nil

@@ -28,7 +28,7 @@ func (c Config) prepare(ctx context.Context) error {
 		return err
 	}
 	// No trial has the number 0, so the copies find nobody at the addresses that they remember.
-	w := newWorld(ctx, c.Ringd, c.Prepared, 0, randomOf("prepared"))
+	w := c.newWorld(ctx, c.Prepared, 0, randomOf("prepared"))
 	w.do("forming the cluster", w.cluster.Start)
 	if w.err == nil {
 		w.fill(w.cluster.Members())

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/jepsen/internal/cluster"
+	"github.com/ringd/ringd/internal/testing/process"
 )
 
 // run takes the trial from the prepared cluster to its result. After the restore, it does only what
@@ -79,7 +79,7 @@ func (t *snapshotTrial) startRestored() {
 		var starts sync.WaitGroup
 		for i, m := range order {
 			starts.Go(func() {
-				if err := m.Start(ctx); !errors.Is(err, cluster.ErrEnded) { // checkExits judges an exit
+				if err := m.Start(ctx); !errors.Is(err, process.ErrEnded) { // checkExits judges an exit
 					errs[i] = err
 				}
 			})

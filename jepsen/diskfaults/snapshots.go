@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -63,7 +62,6 @@ type snapshotTrial struct {
 	*world
 	spec     spec
 	dir      string
-	ringctl  string // the path of the program
 	founders []*cluster.Member
 	joiner   *cluster.Member
 	// copied lists the members in the order of their snapshots, and copiedAt has the times.
@@ -102,7 +100,7 @@ func (t *snapshotTrial) command(args ...string) {
 }
 
 func (t *snapshotTrial) runRingctl(ctx context.Context, args ...string) error {
-	out, err := exec.CommandContext(ctx, t.ringctl, append(args, "--addr", t.founders[0].Addr())...).CombinedOutput()
+	out, err := t.cluster.CtlAt(t.founders[0].Addr()).Command(ctx, args...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, out)
 	}
@@ -184,7 +182,7 @@ func (t *snapshotTrial) snapshot(m *cluster.Member) {
 	t.hasBegun.Store(true)
 	t.copied = append(t.copied, m)
 	t.copiedAt = append(t.copiedAt, time.Now())
-	t.do("taking a snapshot of "+m.Name, func(ctx context.Context) error { return m.Snapshot(ctx, t.snapshotDir(m)) })
+	t.do("taking a snapshot of "+m.Name, func(context.Context) error { return m.Snapshot(t.snapshotDir(m)) })
 }
 
 func (t *snapshotTrial) startJoiner() {

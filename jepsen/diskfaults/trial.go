@@ -38,10 +38,10 @@ type trial struct {
 // runTrial makes a trial in the cluster with the given number. It also returns the victim's intact files.
 func (c Config) runTrial(ctx context.Context, s spec, number int) (r result, files listing) {
 	dir := filepath.Join(c.Dir, strings.NewReplacer("/", "_", ":", "_").Replace(s.String()))
-	w := newWorld(ctx, c.Ringd, dir, number, randomOf(c.Seed, s, "writes"))
+	w := c.newWorld(ctx, dir, number, randomOf(c.Seed, s, "writes"))
 	var closing error
 	if s.restoresAll() {
-		t := &snapshotTrial{world: w, spec: s, dir: dir, ringctl: c.Ringctl}
+		t := &snapshotTrial{world: w, spec: s, dir: dir}
 		r = t.run(c.Prepared)
 		closing = w.cluster.Close()
 	} else {

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -43,24 +42,21 @@ type world struct {
 }
 
 // newWorld returns a cluster without members. Clusters that run at the same time need different numbers.
-func newWorld(ctx context.Context, ringd, dir string, number int, random rand.Source) *world {
+func (c Config) newWorld(ctx context.Context, dir string, number int, random rand.Source) *world {
 	began := time.Now()
-	limitMemory := func(_ context.Context, m *cluster.Member) (func() error, error) {
-		m.Args = []string{"--memory", "512MiB"}
-		return nil, nil
-	}
-	c := cluster.New(cluster.Config{
-		Program:      ringd,
+	stopped := cluster.New(cluster.Config{
+		Program:      c.Ringd,
+		Ringctl:      c.Ringctl,
 		Data:         filepath.Join(dir, "data"),
 		Logs:         filepath.Join(dir, "logs"),
 		FirstAddress: number * addressesEach,
 		Members:      members,
 		Replicas:     members,
 		Partitions:   partitions,
-		Hooks:        []cluster.Hook{limitMemory},
+		Args:         []string{"--memory", "512MiB"},
 		Since:        func() time.Duration { return time.Since(began) },
 	})
-	return &world{ctx: ctx, cluster: c, rng: rand.New(random), beforeAttempt: func() {}}
+	return &world{ctx: ctx, cluster: stopped, rng: rand.New(random), beforeAttempt: func() {}}
 }
 
 // do runs a step once.
@@ -102,13 +98,7 @@ func (w *world) await(what string, within time.Duration, attempt func(context.Co
 // start starts healthy members at the same time.
 func (w *world) start(some ...*cluster.Member) {
 	w.do("starting healthy members", func(ctx context.Context) error {
-		errs := make([]error, len(some))
-		var all sync.WaitGroup
-		for i, m := range some {
-			all.Go(func() { errs[i] = m.Start(ctx) })
-		}
-		all.Wait()
-		return errors.Join(errs...)
+		return cluster.Together(some, func(m *cluster.Member) error { return m.Start(ctx) })
 	})
 }
 

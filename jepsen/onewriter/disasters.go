@@ -11,6 +11,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 )
 
@@ -26,7 +27,7 @@ type disasterRun struct {
 	*sitesRun
 	production *site
 	// others has the processes that are not the storage members of production: the gateway and the copies.
-	others *cluster.Cluster
+	others *cluster.Site
 	// serial makes directories and settings unique, and moves counts the addresses that members have moved to.
 	serial, moves int
 
@@ -69,6 +70,10 @@ var disasters = []operatorAction[*disasterRun]{
 	{"repair", "", 2, (*disasterRun).repair},
 }
 
+// firstMovedAddress begins the addresses that members move to. They are the last ones, because the copies
+// may need more than a site has.
+const firstMovedAddress = 254 - cluster.AddressesPerSite
+
 // workTimeMax is how long the clients begin new writes after an action, if the cluster is slow to answer.
 const workTimeMax = 5 * time.Second
 
@@ -76,7 +81,7 @@ const workTimeMax = 5 * time.Second
 var errExited = errors.New("a member has exited")
 
 func (r *disasterRun) play(ctx context.Context) (err error) {
-	defer func() { err = errors.Join(err, r.others.Close(), r.close()) }()
+	defer func() { err = errors.Join(err, r.close()) }()
 	if err := r.form(ctx); err != nil {
 		return err
 	}
@@ -106,7 +111,7 @@ func (r *disasterRun) judgeError(ctx context.Context, action string, err error) 
 	switch exit := r.exited(); {
 	case err == nil || ctx.Err() != nil:
 		return ctx.Err()
-	case errors.Is(err, errExited), errors.Is(err, cluster.ErrEnded):
+	case errors.Is(err, errExited), errors.Is(err, process.ErrEnded):
 		r.fail(nil, errExited.Error(), fmt.Sprintf("%s: %v", action, err))
 	case errors.Is(err, context.DeadlineExceeded):
 		r.fail(nil, action+": the operator is stuck", errors.Join(err, exit).Error())
@@ -120,10 +125,7 @@ func (r *disasterRun) judgeError(ctx context.Context, action string, err error) 
 func (r *disasterRun) form(ctx context.Context) error {
 	r.addSite("production", 3, 3)
 	r.production = r.sites[0]
-	r.others = cluster.New(cluster.Config{
-		Program: r.Ringd, Data: filepath.Join(r.dir, "data", "others"), Logs: filepath.Join(r.dir, "others"),
-		Since: r.now, FirstAddress: 2 * addressesPerSite, Hooks: []cluster.Hook{limitMemory},
-	})
+	r.others = r.clusters.Add(cluster.SiteConfig{Name: "others"})
 	r.kinds = []bucketKind{lww, counter, set, dataMap, register}
 	r.rng.Shuffle(len(r.kinds), func(i, j int) { r.kinds[i], r.kinds[j] = r.kinds[j], r.kinds[i] })
 	// Members take more care of all keys once there is a strict type, which can hide a fault.
@@ -207,7 +209,7 @@ func (r *disasterRun) awaitWrites(ctx context.Context) error {
 			t.addKey()
 			k := t.keys[len(t.keys)-1]
 			r.writeKey(ctx, r.production, t, k)
-			if len(k.Writes) == 0 || !k.Writes[0].IsHeldBy(r.production.name) {
+			if len(k.Writes) == 0 || !k.Writes[0].IsHeldBy(r.production.Name) {
 				return errors.New("it is not acknowledged")
 			}
 			return nil

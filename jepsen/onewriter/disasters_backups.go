@@ -147,7 +147,7 @@ func (r *disasterRun) backUpSlowly(
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var said, backup bytes.Buffer
-	cmd := r.ringctlCommand(ctx, r.production.Cluster, addr, []string{"backup", "-", "-q", "--workers", "1"})
+	cmd := r.production.CtlAt(addr).Command(ctx, "backup", "-", "-q", "--workers", "1")
 	cmd.Stderr = &said
 	pipe, err := cmd.StdoutPipe()
 	if err != nil {
@@ -197,7 +197,7 @@ func (r *disasterRun) checkBank(ctx context.Context, file, bank string) error {
 	if _, err := r.insist(ctx, "restore", "-q", file, "--bucket-type", bankType, "--bucket", bank, "--into", into); err != nil {
 		return err
 	}
-	restored := r.production.client.BucketType(bankType).Bucket(into)
+	restored := r.production.Client.BucketType(bankType).Bucket(into)
 	total := 0
 	for i := range bankAccounts {
 		err := await(ctx, "a restored account", func(ctx context.Context) error {

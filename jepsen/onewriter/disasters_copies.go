@@ -119,9 +119,9 @@ func (r *disasterRun) writeToCopies(ctx context.Context, copies []*cluster.Membe
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	staging := &site{name: "a copy"}
+	staging := &site{Site: &cluster.Site{Name: "a copy"}}
 	var err error
-	if staging.client, err = client.Dial(ctx, addrs...); err != nil {
+	if staging.Client, err = client.Dial(ctx, addrs...); err != nil {
 		return
 	}
 	defer staging.disconnect()
@@ -132,7 +132,7 @@ func (r *disasterRun) writeToCopies(ctx context.Context, copies []*cluster.Membe
 			if err != nil || isUnknown || len(k.Writes) >= keyWritesMax {
 				return
 			}
-			w := &ledger.Write{Site: staging.name, At: r.now(), IsForeign: true}
+			w := &ledger.Write{Site: staging.Name, At: r.now(), IsForeign: true}
 			c := &sharedChange{Write: w, typ: t, key: k, site: staging, found: found}
 			text, err := c.send(ctx)
 			k.Writes = append(k.Writes, w)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 )
 
@@ -100,7 +101,7 @@ func (r *disasterRun) startRefused(ctx context.Context, m *cluster.Member, advic
 	case err == nil:
 		r.fail(nil, "a member starts on the wrong disk", fmt.Sprintf("%s should have advised %q", m.Name, advice))
 		r.stopMembers(false, m)
-	case !errors.Is(err, cluster.ErrEnded):
+	case !errors.Is(err, process.ErrEnded):
 		return err
 	case !strings.Contains(m.LastMessage(), advice):
 		r.fail(nil, "a refusal does not advise "+advice, m.LastMessage())

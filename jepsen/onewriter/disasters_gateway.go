@@ -34,11 +34,11 @@ func (r *disasterRun) addGateway(ctx context.Context) error {
 }
 
 // keepGatewayDir copies the directory of the gateway, whether it runs or not.
-func (r *disasterRun) keepGatewayDir(ctx context.Context) error {
+func (r *disasterRun) keepGatewayDir(context.Context) error {
 	g, dir := &r.gateway, r.newDir("gateway")
 	g.oldDirs = append(g.oldDirs, dir)
 	if g.Running() {
-		return g.Snapshot(ctx, dir)
+		return g.Snapshot(dir)
 	}
 	return g.Copy(dir)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 )
 
@@ -41,7 +42,7 @@ func (r *disasterRun) startInOrder(ctx context.Context, members []*cluster.Membe
 	return eachOrError(members, func(m *cluster.Member) error {
 		sleep(ctx, time.Duration(slices.Index(members, m))*pause)
 		err := m.Start(ctx, flags...)
-		if errors.Is(err, cluster.ErrEnded) {
+		if errors.Is(err, process.ErrEnded) {
 			r.recordEvent(nil, "%s at %s exits: %s", m.Name, m.Addr(), m.LastMessage())
 			return fmt.Errorf("%w: %s", err, m.LastMessage())
 		}
@@ -145,7 +146,7 @@ func (r *disasterRun) moveMembers(ctx context.Context) error {
 // changeAddresses moves stopped members. If all move, the gateway needs a restart with another --join.
 func (r *disasterRun) changeAddresses(ctx context.Context, members []*cluster.Member) error {
 	for _, m := range members {
-		m.Move(addressesPerSite + r.moves%addressesPerSite)
+		m.Move(firstMovedAddress + r.moves%cluster.AddressesPerSite)
 		r.moves++
 		r.recordEvent(nil, "%s moves to %s", m.Name, m.Addr())
 	}

@@ -91,7 +91,7 @@ func (r *disasterRun) runAndInterrupt(ctx context.Context, args []string) error 
 	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
 	defer cancel()
 	var said bytes.Buffer
-	cmd := r.ringctlCommand(ctx, r.production.Cluster, r.production.addresses()[0], args)
+	cmd := r.production.Ctl().Command(ctx, args...)
 	cmd.Stdout = &said
 	cmd.Stderr = &said
 	if err := cmd.Start(); err != nil {
@@ -160,7 +160,7 @@ func (r *disasterRun) checkArchive(ctx context.Context) error {
 		var keys int
 		err := await(ctx, "the keys of the archive", func(ctx context.Context) error {
 			keys = 0
-			for _, err := range r.production.client.BucketType(archiveType).Bucket(name).Keys(ctx) {
+			for _, err := range r.production.Client.BucketType(archiveType).Bucket(name).Keys(ctx) {
 				if err != nil {
 					return err
 				}

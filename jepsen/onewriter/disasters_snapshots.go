@@ -72,7 +72,7 @@ func (r *disasterRun) copyAtOnce(ctx context.Context, set *snapshotSet, members 
 		if err := eachOrError(members, (*cluster.Member).Pause); err != nil {
 			return errors.Join(err, r.exited())
 		}
-		return eachOrError(members, func(m *cluster.Member) error { return m.Snapshot(ctx, set.dirs[m]) })
+		return eachOrError(members, func(m *cluster.Member) error { return m.Snapshot(set.dirs[m]) })
 	}
 	r.stopMembers(true, members...)
 	if err := eachOrError(members, func(m *cluster.Member) error { return m.Copy(set.dirs[m]) }); err != nil {
@@ -127,7 +127,7 @@ func (r *disasterRun) putSnapshotsBack(context.Context) error {
 	r.types = slices.Clone(set.types)
 	r.replicated = set.replicated
 	for _, t := range r.types {
-		t.Rewind(r.production.name, set.held.held[t], set.last, r.now())
+		t.Rewind(r.production.Name, set.held.held[t], set.last, r.now())
 	}
 	return eachOrError(set.members, func(m *cluster.Member) error { return m.Replace(set.dirs[m], "") })
 }

@@ -31,10 +31,10 @@ const replicasAtFirst = 3
 // member is a member, and the ways to reach it.
 type member struct {
 	*cluster.Member
-	gateway            bool
-	grpcAddr, httpAddr string
-	conn               *grpc.ClientConn
-	http               *http.Client
+	gateway  bool
+	httpAddr string
+	conn     *grpc.ClientConn
+	http     *http.Client
 	// isDown is set if no request is addressed to the member. The Go client and ringctl may still find it.
 	isDown bool
 }
@@ -51,7 +51,8 @@ func (r *clusterRun) form(ctx context.Context, network *hosts.Network) error {
 	storage := pick(r.rng, 3, 3, 3, 4)
 	r.replicas = replicasAtFirst
 	r.cluster = cluster.New(cluster.Config{
-		Program: r.Ringd, Data: filepath.Join(r.dir, "data"), Logs: r.dir, Network: network, Since: r.now,
+		Program: r.Ringd, Ringctl: r.Ringctl,
+		Data: filepath.Join(r.dir, "data"), Logs: r.dir, Network: network, Since: r.now,
 		Members: storage, Replicas: r.replicas, Partitions: partitions,
 		Hooks: []cluster.Hook{r.mountDisk, func(_ context.Context, m *cluster.Member) (func() error, error) {
 			m.Args = append(m.Args, "--http-api", "open", "--redis", m.RedisAddr(), "--memory", "512MiB")
@@ -77,7 +78,7 @@ func (r *clusterRun) form(ctx context.Context, network *hosts.Network) error {
 		if err != nil {
 			return err
 		}
-		addrs = append(addrs, added.grpcAddr)
+		addrs = append(addrs, added.Addr())
 	}
 	if err := r.awaitServing(ctx); err != nil {
 		return err
@@ -95,17 +96,11 @@ func (r *clusterRun) form(ctx context.Context, network *hosts.Network) error {
 // connect adds a started member to those that get requests.
 func (r *clusterRun) connect(started *cluster.Member) (*member, error) {
 	m := &member{
-		Member: started, gateway: slices.Contains(started.Args, "gateway"),
+		Member: started, gateway: slices.Contains(started.Args, "gateway"), httpAddr: started.HTTPAddr(),
 		http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 256}},
 	}
-	for _, c := range r.cluster.Clients() {
-		if c.Name == m.Name {
-			m.grpcAddr = c.Addr
-			m.httpAddr = c.HTTPAddr
-		}
-	}
 	var err error
-	m.conn, err = grpc.NewClient(m.grpcAddr, grpc.WithTransportCredentials(insecure.NewCredentials()),
+	m.conn, err = grpc.NewClient(m.Addr(), grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.WaitForReady(true)),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff: backoff.Config{

@@ -24,7 +24,7 @@ type diskCopy struct {
 func (r *sitesRun) snapshot(s *site) *diskCopy {
 	c := &diskCopy{at: r.now(), held: map[*sharedType]ledger.Disks{}, roles: map[*sharedType]homeRole{}}
 	for _, t := range r.types {
-		c.held[t], c.roles[t] = t.Copy(s.name), t.roles[s]
+		c.held[t], c.roles[t] = t.Copy(s.Name), t.roles[s]
 	}
 	return c
 }
@@ -33,7 +33,7 @@ func (r *sitesRun) snapshot(s *site) *diskCopy {
 // write.
 func (r *sitesRun) lose(s *site, left map[*sharedType]ledger.Disks) {
 	for _, t := range r.types {
-		t.PutBack(s.name, left[t], r.now())
+		t.PutBack(s.Name, left[t], r.now())
 	}
 	s.damagedAt = r.now()
 }
@@ -81,7 +81,7 @@ func (r *sitesRun) putBack(ctx context.Context) error {
 		t.roles[s] = role
 	}
 	for _, f := range s.copied.dialled {
-		f.typ.Release(f.from.name)
+		f.typ.Release(f.from.Name)
 	}
 	return r.start(ctx, s)
 }
@@ -108,7 +108,7 @@ func (r *sitesRun) acceptLoss(ctx context.Context) error {
 
 // awaitComplete accepts losses until the site answers for all partitions.
 func (r *sitesRun) awaitComplete(ctx context.Context, s *site) error {
-	return await(ctx, s.name+" to answer again", func(ctx context.Context) error {
+	return await(ctx, s.Name+" to answer again", func(ctx context.Context) error {
 		_, refusal := r.ctl(ctx, s, "repair", "incomplete", "--i-accept-data-loss")
 		if _, err := r.ctl(ctx, s, "buckets", "--r", "all", "--timeout", "3s"); err != nil {
 			sleep(ctx, time.Second)

@@ -128,7 +128,7 @@ func (r *sitesRun) promoteAt(ctx context.Context, s *site, t *sharedType) bool {
 		return false
 	}
 	arrive := func(from string, before time.Duration) {
-		r.arrive(t, ledger.Arrival{From: from, To: s.name, Before: before, IsOfHomes: true}, "promotion")
+		r.arrive(t, ledger.Arrival{From: from, To: s.Name, Before: before, IsOfHomes: true}, "promotion")
 	}
 	for _, m := range losesSince.FindAllStringSubmatch(said, -1) {
 		if span, err := time.ParseDuration(m[2]); err == nil {
@@ -153,14 +153,14 @@ func (r *sitesRun) promoteAt(ctx context.Context, s *site, t *sharedType) bool {
 		if isLossless && t.kind == strict { // increments may still be in flight
 			for _, other := range r.sites {
 				if other == t.home || (s.shares(t, other) && other.shares(t, s)) {
-					arrive(other.name, began)
+					arrive(other.Name, began)
 				}
 			}
 		}
 	}
 	r.review(ctx, 100, []*sharedType{t}, s)
 	if !isLossless || strings.Contains(said, "within once_window") {
-		t.Excuse(s.name, func(w *ledger.Write) bool { return w.Term != 0 })
+		t.Excuse(s.Name, func(w *ledger.Write) bool { return w.Term != 0 })
 	}
 	for _, other := range r.sites {
 		role := t.roles[other]
@@ -191,7 +191,7 @@ func (r *sitesRun) follow(ctx context.Context) error {
 	}
 	said, isDone := r.command(ctx, f.to, f.typ, "site", "follow", f.typ.String(), "--yes")
 	if isDone && strings.Contains(said, "lost") {
-		f.typ.Excuse(f.from.name, func(*ledger.Write) bool { return true })
+		f.typ.Excuse(f.from.Name, func(*ledger.Write) bool { return true })
 	}
 	r.pollStatus(ctx)
 	return doneIf(isDone)

@@ -115,7 +115,7 @@ func (r *sitesRun) link(
 		r.demoteRivals(ctx, t)
 	}
 	args := append([]string{
-		"site", "link", p.dialled.name, p.line.addr(), "--as", p.dialler.name, "--bucket-type", names(types),
+		"site", "link", p.dialled.Name, p.line.addr(), "--as", p.dialler.Name, "--bucket-type", names(types),
 	}, flags...)
 	if direction != "" {
 		args = append(args, "--direction", direction)
@@ -143,8 +143,8 @@ func (r *sitesRun) link(
 				(!strings.Contains(m[2], " 0 changed keys and 0 deletions") || len(r.sites) > 2)
 		})
 		if isAnnounced {
-			t.Release(p.dialler.name)
-			t.Release(p.dialled.name)
+			t.Release(p.dialler.Name)
+			t.Release(p.dialled.Name)
 		}
 		p.isGivenUp = p.isGivenUp && t.kind != lww
 	}
@@ -171,7 +171,7 @@ func (r *sitesRun) unlink(ctx context.Context) error {
 }
 
 func (r *sitesRun) unlinkAt(ctx context.Context, s, other *site, types ...*sharedType) bool {
-	_, isDone := r.command(ctx, s, nil, "site", "unlink", other.name, "--bucket-type", names(types))
+	_, isDone := r.command(ctx, s, nil, "site", "unlink", other.Name, "--bucket-type", names(types))
 	for _, t := range types {
 		if isDone && t.kind == lww {
 			t.GiveUp()
@@ -205,10 +205,10 @@ func (r *sitesRun) mend(ctx context.Context) error {
 	if !ok {
 		return errNotNow
 	}
-	said, isDone := r.command(ctx, p.dialler, f.typ, "site", "mend", p.dialled.name,
+	said, isDone := r.command(ctx, p.dialler, f.typ, "site", "mend", p.dialled.Name,
 		"--bucket-type", f.typ.String(), "--yes")
 	if strings.Contains(said, "discards") {
-		f.typ.Excuse(f.from.name, func(w *ledger.Write) bool { return w.Site == f.to.name })
+		f.typ.Excuse(f.from.Name, func(w *ledger.Write) bool { return w.Site == f.to.Name })
 	}
 	return doneIf(isDone)
 }

@@ -13,10 +13,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/onewriter/model"
 )
 
@@ -26,19 +24,11 @@ const ringctlsMax = 12
 // exitErrors has the meanings of ringctl's exit codes. The others leave the outcome unknown.
 var exitErrors = map[int]error{2: errInvalid, 3: errNotFound, 5: errRefused, 6: errUnmet}
 
-func (c Config) ringctlCommand(ctx context.Context, of *cluster.Cluster, addr string, args []string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, c.Ringctl, append([]string{"--addr", addr}, args...)...)
-	// The user's own configuration must not lead to another cluster.
-	cmd.Env = []string{"HOME=" + of.Data(), "TMPDIR=" + of.Data()}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	return cmd
-}
-
 // ringctl runs ringctl, and returns its standard output.
 func (r *clusterRun) ringctl(ctx context.Context, at *member, args ...string) ([]byte, error) {
 	r.ringctls <- struct{}{}
 	defer func() { <-r.ringctls }()
-	out, err := r.ringctlCommand(ctx, r.cluster, at.grpcAddr, args).Output()
+	out, err := r.cluster.CtlAt(at.Addr()).Command(ctx, args...).Output()
 	exit, exited := errors.AsType[*exec.ExitError](err)
 	if !exited {
 		return out, err

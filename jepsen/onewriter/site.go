@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,16 +12,11 @@ import (
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 )
 
-// addressesPerSite is more than the members that a site gets in a run.
-const addressesPerSite = 64
-
 // site is one of the linked clusters.
 type site struct {
-	*cluster.Cluster
-	name     string
+	// Client is nil while the site is down. It is then stopped, or frozen.
+	*cluster.Site
 	replicas int
-	// client is nil while the site is down. It is then stopped, or frozen.
-	client *client.Client
 	// isFull is set if its disks are full, and clients don't write there.
 	isFull bool
 	// mayRefuse is set while the site need not answer, because its restore is not finished.
@@ -39,36 +32,15 @@ type site struct {
 	askedAt time.Duration
 }
 
-func (s *site) String() string { return s.name }
-
-func (s *site) isUp() bool { return s.client != nil }
-
-func (s *site) addresses() (all []string) {
-	for _, c := range s.Clients() {
-		if slices.ContainsFunc(s.Members(), func(m *cluster.Member) bool { return m.Name == c.Name }) {
-			all = append(all, c.Addr)
-		}
-	}
-	return all
-}
+func (s *site) isUp() bool { return s.Client != nil }
 
 // addSite adds a site that is not founded yet.
 func (r *sitesRun) addSite(name string, members, replicas int) {
-	s := &site{name: name, replicas: replicas}
 	partitions := pick(r.rng, 8, 8, 16)
-	s.Cluster = cluster.New(cluster.Config{
-		Program: r.Ringd, Data: filepath.Join(r.dir, "data", name), Logs: filepath.Join(r.dir, name), Since: r.now,
-		FirstAddress: len(r.sites) * addressesPerSite, Members: members, Replicas: replicas, Partitions: partitions,
-		Hooks: []cluster.Hook{limitMemory},
-	})
-	r.sites = append(r.sites, s)
+	added := r.clusters.Add(cluster.SiteConfig{Name: name, Members: members, Replicas: replicas, Partitions: partitions})
+	r.sites = append(r.sites, &site{Site: added, replicas: replicas})
 	r.shapes = append(r.shapes,
 		fmt.Sprintf("%s has %d members, %d replicas, %d partitions", name, members, replicas, partitions))
-}
-
-func limitMemory(_ context.Context, m *cluster.Member) (func() error, error) {
-	m.Args = append(m.Args, "--memory", "512MiB")
-	return nil, nil
 }
 
 func (r *sitesRun) found(ctx context.Context, s *site) error {
@@ -87,24 +59,20 @@ func (r *sitesRun) found(ctx context.Context, s *site) error {
 func (r *sitesRun) connect(ctx context.Context, s *site) error {
 	for _, p := range r.pairs {
 		if p.dialled == s {
-			p.line.leadTo(s.addresses())
+			p.line.leadTo(s.Addresses())
 		}
 	}
 	s.disconnect()
-	return await(ctx, "a client of "+s.name, func(ctx context.Context) (err error) {
+	return await(ctx, "a client of "+s.Name, func(ctx context.Context) error {
 		if !r.askStatus(ctx, s) {
 			return errors.New("the site reports no status")
 		}
-		s.client, err = client.Dial(ctx, s.addresses()...)
-		return err
+		return s.Connect(ctx, client.DefaultConfig())
 	})
 }
 
 func (s *site) disconnect() {
-	if s.client != nil {
-		_ = s.client.Close()
-	}
-	s.client = nil
+	_ = s.Disconnect() // the site may be down
 	s.status = nil
 }
 
@@ -141,7 +109,7 @@ func patiently(ctx context.Context, wait func(context.Context) error) error {
 func (r *sitesRun) ctl(ctx context.Context, s *site, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
 	defer cancel()
-	out, err := r.ringctlCommand(ctx, s.Cluster, s.addresses()[0], args).CombinedOutput()
+	out, err := s.Ctl().Command(ctx, args...).CombinedOutput()
 	said := strings.TrimSpace(string(out))
 	if err != nil {
 		err = errors.Join(err, errors.New(said))
@@ -151,7 +119,7 @@ func (r *sitesRun) ctl(ctx context.Context, s *site, args ...string) (string, er
 
 // retryCommand runs a command until it succeeds.
 func (r *sitesRun) retryCommand(ctx context.Context, s *site, args ...string) error {
-	return await(ctx, s.name+": ringctl "+strings.Join(args, " "), func(ctx context.Context) error {
+	return await(ctx, s.Name+": ringctl "+strings.Join(args, " "), func(ctx context.Context) error {
 		_, err := r.ctl(ctx, s, append(args, "--timeout", "1m")...)
 		return err
 	})

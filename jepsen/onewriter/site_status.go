@@ -41,7 +41,7 @@ func (f replicationFlow) String() string {
 }
 
 func (r *sitesRun) siteNamed(name string) *site {
-	return filter(r.sites, func(s *site) bool { return s.name == name })[0]
+	return filter(r.sites, func(s *site) bool { return s.Name == name })[0]
 }
 
 // flowsAt returns the rows of a site's last status.
@@ -71,7 +71,7 @@ func (s *site) linked(t *sharedType) map[string]*ringdv1.LinkedType {
 	return found
 }
 
-func (s *site) shares(t *sharedType, other *site) bool { return s.linked(t)[other.name] != nil }
+func (s *site) shares(t *sharedType, other *site) bool { return s.linked(t)[other.Name] != nil }
 
 // onlyReceives reports whether the site is a standby for a type that is not strict.
 func (s *site) onlyReceives(t *sharedType) bool {
@@ -98,8 +98,7 @@ func (r *sitesRun) pollStatus(ctx context.Context) {
 
 func (r *sitesRun) askStatus(ctx context.Context, s *site, flags ...string) bool {
 	asked, status := r.now(), new(ringdv1.ListSitesResponse)
-	out, err := r.ringctlCommand(ctx, s.Cluster, s.addresses()[0],
-		append([]string{"site", "status", "-o", "json"}, flags...)).Output()
+	out, err := s.Ctl().Command(ctx, append([]string{"site", "status", "-o", "json"}, flags...)...).Output()
 	if err != nil || (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(out, status) != nil {
 		return false
 	}
@@ -118,7 +117,7 @@ func (r *sitesRun) recordFlowClaim(f replicationFlow, before time.Duration, prom
 	r.report.increment(r.report.Promises, promise)
 	compared := f.ComparedAt.AsTime().Sub(r.began)
 	r.arrive(f.typ,
-		ledger.Arrival{From: f.from.name, To: f.to.name, Before: before, Compared: compared}, "status at "+f.at.name)
+		ledger.Arrival{From: f.from.Name, To: f.to.Name, Before: before, Compared: compared}, "status at "+f.at.Name)
 }
 
 // arrive records a claimed arrival in the ledger, and in the traces of the affected keys.

@@ -46,7 +46,7 @@ func (t *sharedType) String() string { return string(t.kind) }
 func (t *sharedType) hasHome() bool { return t.kind == strict || t.kind == counter }
 
 func (t *sharedType) bucket(s *site) *client.Bucket {
-	return s.client.BucketType(t.String()).Bucket("b")
+	return s.Client.BucketType(t.String()).Bucket("b")
 }
 
 // sharedKey is a key of a sharedType.
@@ -121,7 +121,7 @@ func (r *sitesRun) insert(ctx context.Context, s *site) {
 // changeKey changes a key in which the client has found these values.
 func (r *sitesRun) changeKey(ctx context.Context, s *site, t *sharedType, k *sharedKey, found readResult) {
 	sleep(ctx, 2*time.Millisecond) // so that the members' clocks order the writes in the same way
-	c := &sharedChange{Write: &ledger.Write{Site: s.name, At: r.now()}, typ: t, key: k, site: s, found: found}
+	c := &sharedChange{Write: &ledger.Write{Site: s.Name, At: r.now()}, typ: t, key: k, site: s, found: found}
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
 	text, err := c.send(ctx)
@@ -146,7 +146,7 @@ func (r *sitesRun) changeKey(ctx context.Context, s *site, t *sharedType, k *sha
 	c.IsConfined = c.Value == "" && s.onlyReceives(t)
 	k.shown[s] = ""
 	if outcome == acknowledged {
-		c.Hold(s.name, r.now())
+		c.Hold(s.Name, r.now())
 	} else {
 		c.ExpiresBy = 0 // it may be applied at any later time
 	}
@@ -233,10 +233,10 @@ func (c *sharedChange) remove(ctx context.Context) (string, error) {
 	}
 	// The site removes what it has at that moment, which may be more than the read has shown.
 	c.MayRemove = filter(c.key.Writes, func(w *ledger.Write) bool {
-		return w.Site == c.site.name || c.site.isolatedAt == 0 || w.At < c.site.isolatedAt
+		return w.Site == c.site.Name || c.site.isolatedAt == 0 || w.At < c.site.isolatedAt
 	})
 	if c.typ.kind == flag {
-		c.Removes = filter(c.key.Writes, func(w *ledger.Write) bool { return w.IsHeldBy(c.site.name) })
+		c.Removes = filter(c.key.Writes, func(w *ledger.Write) bool { return w.IsHeldBy(c.site.Name) })
 		return "disable", b.Flag(key).Enable(ctx, false)
 	}
 	return fmt.Sprint("clear ", c.found.values), b.Update(ctx, key, []client.Change{client.Clear()})
@@ -320,7 +320,7 @@ func incrementsOf(count int64) (values []string) {
 // read reads a key and checks the answer. It reports whether it got a correct answer.
 func (r *sitesRun) read(ctx context.Context, s *site, t *sharedType, k *sharedKey) (readResult, bool) {
 	for began := r.now(); !k.hasFailed && t.silentAt.Load() != s && ctx.Err() == nil; sleep(ctx, 200*time.Millisecond) {
-		at := ledger.Read{Site: s.name, Began: r.now()}
+		at := ledger.Read{Site: s.Name, Began: r.now()}
 		found, err := t.fetch(ctx, s, k.name)
 		at.Ended = r.now()
 		r.report.count(t.String(), "the Go client", outcomeOfRead(err))

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/ringd/ringd/jepsen/internal/cluster"
 )
 
 // onceWindow is the shortest that ringd allows, so that counters are folded all the time.
@@ -24,10 +26,19 @@ func RunSites(ctx context.Context, c Config, report *Report, out io.Writer) erro
 }
 
 func newSitesRun(c Config, report *Report, out io.Writer) *sitesRun {
-	return &sitesRun{
+	r := &sitesRun{
 		Config: c, rng: rand.New(rand.NewPCG(c.Seed, 1)), report: report, out: out, began: time.Now(),
 		dir: filepath.Join(c.Dir, fmt.Sprint("seed-", c.Seed)), earlierFailures: report.Failures(),
 	}
+	r.clusters = cluster.NewSites(cluster.Config{
+		Program: c.Ringd,
+		Ringctl: c.Ringctl,
+		Data:    filepath.Join(r.dir, "data"),
+		Logs:    filepath.Join(r.dir, "logs"),
+		Args:    []string{"--memory", "512MiB"},
+		Since:   r.now,
+	})
+	return r
 }
 
 func (r *sitesRun) hasFailed() bool { return r.report.Failures() > r.earlierFailures }
@@ -58,7 +69,8 @@ type sitesRun struct {
 	// earlierFailures is how many failures the report had when the run began.
 	earlierFailures int
 
-	sites []*site
+	clusters *cluster.Sites
+	sites    []*site
 	// shapes describes how the sites were founded.
 	shapes []string
 	pairs  []*sitePair
@@ -178,19 +190,13 @@ func (r *sitesRun) addType(k bucketKind, home *site) {
 }
 
 func (r *sitesRun) reportDeaths() {
-	for _, s := range r.sites {
-		for _, death := range s.Died() {
-			r.fail(nil, "a member ended", s.name+": "+death)
-		}
+	for _, death := range r.clusters.Died() {
+		r.fail(nil, "a member ended", death)
 	}
 }
 
 func (r *sitesRun) close() error {
-	var errs []error
-	for _, s := range r.sites {
-		s.disconnect()
-		errs = append(errs, s.Close())
-	}
+	errs := []error{r.clusters.Close()}
 	for _, p := range r.pairs {
 		errs = append(errs, p.line.close())
 	}

@@ -2,7 +2,6 @@ package alarms
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 
 	"github.com/ringd/ringd/internal/testing/proctest"
@@ -17,11 +16,7 @@ func unmountedBackups(t *trial) {
 	dir := t.TempDir()
 	place, away, key := filepath.Join(dir, "backups"), filepath.Join(dir, "away"), filepath.Join(dir, "key")
 	must(os.Mkdir(place, 0o700))
-	ctl := func(args ...string) {
-		if out, err := exec.Command(proctest.Binary(t.T, "ringctl"), args...).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-	}
+	ctl := func(args ...string) { proctest.NewCtl(t.T).Must(t.T, args...) }
 	ctl("backup", "init", place, "--key-file", key)
 	t.start(3, proctest.Args("--backup-to", place, "--backup-key-file", key))
 	addr := t.Members[0].At.GRPC

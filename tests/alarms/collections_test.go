@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"os/exec"
 	"regexp"
 
 	"google.golang.org/grpc/codes"
@@ -16,7 +15,7 @@ import (
 )
 
 func growingCollection(t *trial) {
-	ringctl := proctest.Binary(t.T, "ringctl")
+	ringctl := proctest.NewCtl(t.T)
 	t.start(2, proctest.Args("--alarm-collection-size", "4MiB", "--memory", "512MiB"))
 	proctest.MustChange(t.T, codes.AlreadyExists, func(ctx context.Context) (any, error) {
 		return t.client.Admin().CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "history", Separator: "/"}})
@@ -31,7 +30,7 @@ func growingCollection(t *trial) {
 	topShowsOnce := func(figure string) {
 		row := regexp.MustCompile(`history +│ orders +│ alice/ +│ +\d │ +` + figure + ` │`)
 		wait.For(t.T, "ringctl top", func(ctx context.Context) error {
-			out, err := exec.CommandContext(ctx, ringctl, "top", "--addr", t.Members[0].At.GRPC).CombinedOutput()
+			out, err := ringctl.Command(ctx, "top", "--addr", t.Members[0].At.GRPC).CombinedOutput()
 			if err != nil || len(row.FindAll(out, -1)) != 1 {
 				return fmt.Errorf("want one row %v, got %v\n%s", row, err, out)
 			}

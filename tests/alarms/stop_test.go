@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os/exec"
 	"slices"
 	"strings"
 	"syscall"
@@ -41,7 +40,7 @@ func oldVolume(t *trial) {
 	pod := t.Members[3]
 	ctl := func(at *proctest.Process, args ...string) {
 		slowly(3*time.Minute).For(t.T, args[0], func(ctx context.Context) error {
-			out, err := exec.CommandContext(ctx, proctest.Binary(t.T, "ringctl"), append([]string{"--addr", at.At.GRPC}, args...)...).CombinedOutput()
+			out, err := proctest.NewCtl(t.T, "--addr", at.At.GRPC).Command(ctx, args...).CombinedOutput()
 			if err != nil {
 				return fmt.Errorf("%w: %s", err, out)
 			}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
@@ -47,10 +48,10 @@ func (h *harness) must(err error) {
 	}
 }
 
-func (h *harness) runCtl(args []string) proctest.Result {
+func (h *harness) runCtl(args []string) process.Result {
 	ctx, cancel := context.WithTimeout(h.t.Context(), patiently.Within)
 	defer cancel()
-	return proctest.Ctl{Program: filepath.Join(h.programs, "ringctl")}.Run(ctx, args...)
+	return process.Ctl{Program: filepath.Join(h.programs, "ringctl")}.Run(ctx, args...)
 }
 
 // ctl runs ringctl, and returns its output. An error has what it has written to stderr.

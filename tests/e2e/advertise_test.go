@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
@@ -114,7 +115,7 @@ func TestMembersMayAdvertiseTheirOwnNames(t *testing.T) {
 		lost.Start()
 		const problem = "--listen h3:7600 stands for the loopback address 127.0.1.1"
 		mustSay(t, lost.Log(), problem, "use --listen 0.0.0.0:7600")
-		ctl := proctest.Ctl{Program: filepath.Join(filepath.Dir(lost.Program), "ringctl"), Wrap: lost.Wrap}
+		ctl := process.Ctl{Program: filepath.Join(filepath.Dir(lost.Program), "ringctl"), Wrap: lost.Wrap}
 		mustSay(t, ctl.Run(within(t), "--addr=h3:7600", "status").Output(), problem)
 	})
 }

@@ -1,8 +1,8 @@
 package everything
 
 import (
+	"context"
 	"encoding/json"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/testing/clockshift"
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/released"
 )
@@ -74,7 +75,7 @@ func buildRelease(commit, into string) error {
 		return err
 	}
 	if commit == released.Quorums { // it has no services, so its ringd stands in for shop
-		if err := goBuild(source, "-o", into, "./cmd/ringd", "./cmd/ringctl"); err != nil {
+		if err := goBuild(source, into, "./cmd/ringd", "./cmd/ringctl"); err != nil {
 			return err
 		}
 		return os.Rename(filepath.Join(into, "ringd"), filepath.Join(into, "shop"))
@@ -97,16 +98,12 @@ func buildRelease(commit, into string) error {
 	if err := os.WriteFile(overlayFile, overlay, 0o600); err != nil {
 		return err
 	}
-	return goBuild(source, "-overlay", overlayFile, "-o", into, shopPackage, "./cmd/ringctl")
+	return goBuild(source, into, "-overlay", overlayFile, shopPackage, "./cmd/ringctl")
 }
 
-func goBuild(source string, args ...string) error {
-	cmd := exec.Command("go", "build", "-C", source, "-buildvcs=false", "-ldflags=-w")
-	cmd.Args = append(cmd.Args, args...)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w\n%s", cmd, err, out)
-	}
-	return nil
+// goBuild builds from a release's source, which is no clone.
+func goBuild(source, into string, args ...string) error {
+	return process.Build(context.Background(), source, into, append([]string{"-buildvcs=false"}, args...)...)
 }
 
 // exitPrecondition is the exit code of ringctl for a failed precondition.

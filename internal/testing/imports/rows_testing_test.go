@@ -88,7 +88,8 @@ var testingRows = []row{
 	},
 	{
 		folder: "internal/testing/process",
-		why:    "process starts ringd and knows nothing of what it does",
+		why:    "jepsen runs its members by process, so process knows only ringd's flags and its protocol",
+		within: []string{"api/ringd/v1"},
 	},
 	{
 		folder:  "internal/testing/proctest",
@@ -190,7 +191,7 @@ var testingRows = []row{
 	{
 		folder:  "jepsen/onewriter",
 		why:     "onewriter uses ringd through its public interfaces only, and judges it from outside",
-		within:  []string{"jepsen/onewriter/...", "jepsen/internal/cluster", "internal/testing/faultfs", "jepsen/internal/hosts", "jepsen/internal/liveness", "jepsen/internal/slowlink", "client", "api/ringd/v1"},
+		within:  []string{"jepsen/onewriter/...", "jepsen/internal/cluster", "internal/testing/faultfs", "internal/testing/process", "jepsen/internal/hosts", "jepsen/internal/liveness", "jepsen/internal/slowlink", "client", "api/ringd/v1"},
 		outside: []string{grpc, protobuf},
 		tests:   []string{"devcluster"},
 	},

@@ -1,5 +1,3 @@
-// Package process runs ringd in processes, for tests and for jepsen. It starts them, sends signals,
-// and finds out where they serve. The processes end with the one that started them.
 package process
 
 import (
@@ -20,6 +18,12 @@ import (
 
 // ErrNotRunning says that the process was not started, or has ended.
 var ErrNotRunning = errors.New("it is not running")
+
+// ErrEnded says that the process has ended instead of serving.
+var ErrEnded = errors.New("ended before it served")
+
+// StopWithin is a little more than the time that a member allows itself for a clean stop.
+const StopWithin = 15 * time.Second
 
 // Endpoints are the addresses at which a member serves. The member writes them into its data directory.
 type Endpoints struct {
@@ -105,7 +109,8 @@ func (p *Process) listen(offset int) string {
 
 func (p *Process) endpoints() string { return filepath.Join(p.Dir, "endpoints.json") }
 
-// Serving waits until the process serves. It returns an error if the process or ctx ends before that.
+// Serving waits until the process serves. It returns an [ErrEnded] if the process ends before that,
+// and another error if ctx does.
 func (p *Process) Serving(ctx context.Context) error {
 	r := p.last.Load()
 	tick := time.NewTicker(5 * time.Millisecond)
@@ -118,7 +123,7 @@ func (p *Process) Serving(ctx context.Context) error {
 		}
 		select {
 		case <-r.done:
-			return fmt.Errorf("%s ended before it served: %w", p.Name, exitReason(r.err))
+			return fmt.Errorf("%s %w: %w", p.Name, ErrEnded, ExitReason(r.err))
 		case <-ctx.Done():
 			return fmt.Errorf("%s does not serve: %w", p.Name, ctx.Err())
 		case <-tick.C:
@@ -126,8 +131,8 @@ func (p *Process) Serving(ctx context.Context) error {
 	}
 }
 
-// exitReason returns an error that describes how a process has exited, even if err is nil.
-func exitReason(err error) error {
+// ExitReason returns an error that describes how a process has exited, even if err is nil.
+func ExitReason(err error) error {
 	if err == nil {
 		return errors.New("exit code 0")
 	}
@@ -160,18 +165,24 @@ func (p *Process) Signal(s syscall.Signal) error {
 	}
 	// One thread receives the signal and stops the others. On a busy machine, they keep serving
 	// requests until that thread is scheduled.
-	for limit := time.Now().Add(stopsWithin); s == syscall.SIGSTOP &&
+	for limit := time.Now().Add(pauseWithin); s == syscall.SIGSTOP &&
 		hasActiveThread(p.Pid()); time.Sleep(time.Millisecond) {
 		if time.Now().After(limit) {
-			return fmt.Errorf("%s still runs %v after SIGSTOP", p.Name, stopsWithin)
+			return fmt.Errorf("%s still runs %v after SIGSTOP", p.Name, pauseWithin)
 		}
 	}
 	return nil
 }
 
-// stopsWithin bounds the wait for SIGSTOP to take effect. A thread in an fsync stops only when the
+// Pause stops the process until Resume. It returns once no thread is within a system call any more.
+func (p *Process) Pause() error { return p.Signal(syscall.SIGSTOP) }
+
+// Resume ends a pause.
+func (p *Process) Resume() error { return p.Signal(syscall.SIGCONT) }
+
+// pauseWithin bounds the wait for SIGSTOP to take effect. A thread in an fsync stops only when the
 // call returns.
-const stopsWithin = time.Minute
+const pauseWithin = time.Minute
 
 // Kill ends the process like kill -9, and returns when it has ended. If the process is not running,
 // Kill does nothing.

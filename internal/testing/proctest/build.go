@@ -1,14 +1,16 @@
 package proctest
 
 import (
+	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/ringd/ringd/internal/testing/process"
 )
 
 // Binary returns the path of ringd or ringctl, built from the present source. Both are in the same directory.
@@ -54,11 +56,5 @@ func build(tag string, packages []string) (dir string, err error) {
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		return "", fmt.Errorf("locking %s: %w", dir, err)
 	}
-	cmd := exec.Command("go", "build", "-C", root, "-trimpath", "-tags", tag, "-ldflags=-w", "-o", dir)
-	cmd.Args = append(cmd.Args, packages...)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%s: %w\n%s", cmd, err, out)
-	}
-	return dir, nil
+	return dir, process.Build(context.Background(), root, dir, append([]string{"-tags", tag}, packages...)...)
 }

@@ -10,6 +10,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -58,8 +59,7 @@ func Of(t testing.TB, members ...*Process) *Cluster {
 func (c *Cluster) Bootstrap(partitions int, flags ...string) {
 	c.t.Helper()
 	replicas := min(3, len(c.Members))
-	args := []string{"--bootstrap", "--replicas", fmt.Sprint(replicas), "--partitions", fmt.Sprint(partitions)}
-	c.Members[0].Start(append(args, flags...)...)
+	c.Members[0].Start(append(process.BootstrapArgs(replicas, partitions), flags...)...)
 	for _, m := range c.Members[1:] {
 		m.Start("--join", c.Members[0].At.GRPC)
 	}
@@ -72,15 +72,7 @@ func (c *Cluster) Commit() {
 	c.t.Helper()
 	admin := Admin(c.t, c.Members[0])
 	wait.For(c.t, "all members to be known and the first ring to be committed", func(ctx context.Context) error {
-		status, err := admin.Status(ctx, &ringdv1.StatusRequest{})
-		if err != nil {
-			return err
-		}
-		if len(status.Members) < len(c.Members) {
-			return fmt.Errorf("%d of %d members", len(status.Members), len(c.Members))
-		}
-		_, err = admin.Commit(ctx, &ringdv1.CommitRequest{Epoch: status.Epoch})
-		return err
+		return process.CommitFirst(ctx, admin, len(c.Members))
 	})
 }
 
@@ -88,12 +80,7 @@ func (c *Cluster) Commit() {
 // others that run.
 func (c *Cluster) WaitServing() {
 	c.t.Helper()
-	running := 0
-	for _, m := range c.Members {
-		if m.Running() {
-			running++
-		}
-	}
+	running := len(c.Addrs())
 	for _, m := range c.Members {
 		if !m.Running() {
 			continue
@@ -104,16 +91,7 @@ func (c *Cluster) WaitServing() {
 			if err != nil {
 				return err
 			}
-			alive := 0
-			for _, o := range status.Members {
-				if o.Liveness == ringdv1.Member_ALIVE {
-					alive++
-				}
-			}
-			if !status.HasOwners || alive < running {
-				return fmt.Errorf("has owners: %v; sees %d of %d", status.HasOwners, alive, running)
-			}
-			return nil
+			return process.CheckServing(status, running)
 		})
 	}
 }

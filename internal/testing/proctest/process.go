@@ -20,9 +20,6 @@ import (
 // Within bounds every wait of this package. It is generous, for machines that do other work.
 const Within = wait.Within
 
-// stopWithin is a little more than a member gives itself for a clean stop.
-const stopWithin = 15 * time.Second
-
 // Endpoints is where a member serves.
 type Endpoints = process.Endpoints
 
@@ -147,7 +144,7 @@ func (p *Process) Signal(s syscall.Signal) {
 // it may.
 func (p *Process) Stop() {
 	p.t.Helper()
-	if err := p.Process.Stop(stopWithin); err != nil {
+	if err := p.Process.Stop(process.StopWithin); err != nil {
 		p.t.Error(err)
 	}
 }

@@ -1,5 +1,6 @@
 // Package cluster runs the members that a run breaks. They are real ringd processes, each in a network
-// namespace or on an address of loopback.
+// namespace or on an address of loopback. Package process starts and stops them. This package adds
+// what faults need: hosts, hooks, changes of the topology, and a record of the members that died.
 //
 // Faults claim the members that they stop or start, so that no fault starts a member which another one
 // has killed.
@@ -13,10 +14,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
 	"github.com/ringd/ringd/jepsen/internal/workload"
 )
@@ -24,6 +25,7 @@ import (
 // Config describes a cluster.
 type Config struct {
 	Program string // path of ringd
+	Ringctl string // path of ringctl, for CtlAt
 	Data    string // directory of the members' data directories
 	Logs    string // directory of the members' logs
 	// Network has a host for each member. If it is nil, the members are on loopback.
@@ -33,6 +35,8 @@ type Config struct {
 	FirstAddress int
 	// Members is how many members the cluster begins with. Replicas is how many owners a partition has.
 	Members, Replicas, Partitions int
+	// Args are arguments for every start of every member.
+	Args []string
 	// IsSlow is set if disks or links will be slow.
 	IsSlow bool
 	// Hooks prepare each member before its first start, one after the other.
@@ -48,8 +52,8 @@ func DefaultConfig() Config {
 }
 
 // Hook prepares a member for faults that need something from the start, such as a file system below
-// the data directory. It may change Dir, Args and Wrap. The function that it returns, if not nil,
-// undoes that after the member has ended permanently.
+// the data directory. It may change Dir and Program, and add to Args and Wrap. The function that it
+// returns, if not nil, undoes that after the member has ended permanently.
 type Hook func(ctx context.Context, m *Member) (undo func() error, err error)
 
 // Cluster is a set of members. Several goroutines may use it.
@@ -86,6 +90,11 @@ func (c *Cluster) Since() time.Duration { return c.config.Since() }
 // Data returns a directory for copies that faults make of other directories.
 func (c *Cluster) Data() string { return c.config.Data }
 
+// CtlAt returns a ringctl that asks the member at addr.
+func (c *Cluster) CtlAt(addr string) process.Ctl {
+	return process.IsolatedCtl(c.config.Ringctl, c.config.Data, "--addr", addr)
+}
+
 // Start starts the members and assigns the partitions to them.
 func (c *Cluster) Start(ctx context.Context) error {
 	for i := range c.config.Members {
@@ -93,10 +102,7 @@ func (c *Cluster) Start(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		args := []string{
-			"--bootstrap", "--replicas", strconv.Itoa(c.config.Replicas), "--partitions",
-			strconv.Itoa(c.config.Partitions),
-		}
+		args := process.BootstrapArgs(c.config.Replicas, c.config.Partitions)
 		if i > 0 {
 			args = c.JoinArgs(m)
 		}
@@ -137,17 +143,22 @@ func (c *Cluster) AddStopped(ctx context.Context) (*Member, error) {
 	defer c.growing.Unlock()
 	n := len(c.all())
 	name := fmt.Sprintf("m%d", n)
-	m := &Member{
-		Name: name, Program: c.config.Program, Dir: filepath.Join(c.config.Data, name),
-		c: c, addr: loopback(c.config.FirstAddress + n),
-	}
+	m := &Member{c: c, Process: process.Process{
+		Name:    name,
+		Dir:     filepath.Join(c.config.Data, name),
+		Program: c.config.Program,
+		Host:    loopback(c.config.FirstAddress + n),
+		Port:    port,
+		Args:    append([]string{"--insecure"}, c.config.Args...),
+	}}
 	var err error
 	if c.config.Network != nil {
 		m.Host, err = c.config.Network.AddHost()
 		if err != nil {
 			return nil, err
 		}
-		m.addr = m.Host.IP
+		m.Process.Host = m.Host.IP
+		m.Wrap = m.Host.Enter()
 	}
 	if err := errors.Join(os.MkdirAll(c.config.Logs, 0o755), os.MkdirAll(m.Dir, 0o755)); err != nil {
 		return nil, err
@@ -156,6 +167,7 @@ func (c *Cluster) AddStopped(ctx context.Context) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.Output = m.log
 	for _, hook := range c.config.Hooks {
 		undo, err := hook(ctx, m)
 		if undo != nil {
@@ -266,7 +278,7 @@ func (c *Cluster) Claim(rng *rand.Rand, n int) []*Member {
 			break
 		}
 		m.mu.Lock()
-		if !m.mu.claimed && m.proc.Running() {
+		if !m.mu.claimed && m.Running() {
 			m.mu.claimed = true
 			claimed = append(claimed, m)
 		}
@@ -282,6 +294,17 @@ func (c *Cluster) Release(members ...*Member) {
 		m.mu.claimed = false
 		m.mu.Unlock()
 	}
+}
+
+// Together calls do for all the members at the same time, and waits for the calls.
+func Together(members []*Member, do func(*Member) error) error {
+	errs := make([]error, len(members))
+	var running sync.WaitGroup
+	for i, m := range members {
+		running.Go(func() { errs[i] = do(m) })
+	}
+	running.Wait()
+	return errors.Join(errs...)
 }
 
 // Alone waits until no other fault destroys data, and keeps others from doing so until release is

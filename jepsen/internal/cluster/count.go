@@ -52,6 +52,6 @@ func (c *Cluster) Count(ctx context.Context, names ...string) <-chan []int {
 func (m *Member) metric(ctx context.Context, name string) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, countEvery)
 	defer cancel()
-	n, err := process.Metric(ctx, m.httpAddr(), name)
+	n, err := process.Metric(ctx, m.HTTPAddr(), name)
 	return int(n), err
 }

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"google.golang.org/grpc"
@@ -26,33 +25,19 @@ import (
 const (
 	// startWithin limits how long a started member may take to serve.
 	startWithin = 60 * time.Second
-	// stopWithin is a little more than the time that a member allows itself for a clean stop.
-	stopWithin = 15 * time.Second
 	// port is the port of gRPC. Each member has an address of its own, so it keeps its port when it is
 	// restarted, even if all members are restarted. The port is below those that the system assigns.
 	port = 7600
 )
 
-// ErrEnded is returned when a process ended instead of serving.
-var ErrEnded = errors.New("it ended instead of serving")
-
 // Member is a ringd process, its directory and, with a network, its host. Several goroutines may use
-// it.
+// it. Faults start and end it by the methods of Member, which know whether an end was expected.
 type Member struct {
-	Name string
-	Host *hosts.Host // nil on loopback
-	Dir  string      // its data directory
-	// Program is the path of ringd for the next start. Hooks may change it.
-	Program string
-	// Args are arguments for every start. Hooks may add some.
-	Args []string
-	// Wrap is the command that runs the program on its host. Hooks may add to it.
-	Wrap []string
+	process.Process
+	Host *hosts.Host // nil on loopback; Process.Host is the member's address in either case
 
-	c    *Cluster
-	addr string // the member's own address
-	log  *os.File
-	proc process.Process
+	c   *Cluster
+	log *os.File
 
 	// lifecycleMu is held while the process is started or ended, which may take long. It is locked before mu.
 	lifecycleMu sync.Mutex
@@ -72,12 +57,10 @@ type Member struct {
 type incarnation struct {
 	// ending is set if the process is expected to end.
 	ending bool
-	// died is the reason if the process ended unexpectedly.
-	died error
 }
 
 // Start starts the member with additional arguments, and returns once it serves. The error is an
-// [ErrEnded] if the process ended before that.
+// [process.ErrEnded] if the process ended before that.
 func (m *Member) Start(ctx context.Context, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, startWithin)
 	defer cancel()
@@ -90,37 +73,22 @@ func (m *Member) Start(ctx context.Context, args ...string) error {
 	m.mu.last = s
 	m.mu.Unlock()
 
-	p := &m.proc
-	p.Name = m.Name
-	p.Dir = m.Dir
-	p.Program = m.Program
-	p.Output = m.log
-	p.Host = m.addr
-	p.Port = port
-	p.Wrap = m.Wrap
-	if m.Host != nil {
-		p.Wrap = append(m.Host.Enter(), m.Wrap...)
-	}
-	p.Args = append([]string{"--insecure"}, m.Args...)
 	if n > 1 && len(args) == 0 {
 		args = m.c.JoinArgs(m)
 	}
 	fmt.Fprintf(m.log, "--- start %d at %v\n", n, m.c.config.Since().Round(time.Millisecond))
-	if err := p.Begin(args...); err != nil {
+	if err := m.Begin(args...); err != nil {
 		return err
 	}
-	if err := p.Serving(ctx); err != nil {
-		if !p.Running() {
-			return fmt.Errorf("%w: %w", ErrEnded, err)
-		}
-		p.Kill()
+	if err := m.Serving(ctx); err != nil {
+		m.Process.Kill()
 		return err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s.ending = m.mu.leaving
-	go m.watch(s, p.Done())
-	return m.dialLocked(p.At.GRPC)
+	go m.watch(s, m.Done())
+	return m.dialLocked(m.At.GRPC)
 }
 
 // watch records the end of a process that was not expected to end.
@@ -131,12 +99,8 @@ func (m *Member) watch(s *incarnation, done <-chan struct{}) {
 	if s.ending {
 		return
 	}
-	s.died = errors.New("exit code 0")
-	if err := m.proc.Err(); err != nil {
-		s.died = err
-	}
 	m.c.noteDeath(fmt.Sprintf("%s ended by itself at %v: %v",
-		m.Name, m.c.config.Since().Round(time.Millisecond), s.died))
+		m.Name, m.c.config.Since().Round(time.Millisecond), process.ExitReason(m.Err())))
 }
 
 func (m *Member) dialLocked(at string) error {
@@ -171,20 +135,20 @@ func (m *Member) dialLocked(at string) error {
 func (m *Member) Kill() {
 	m.lifecycleMu.Lock()
 	defer m.lifecycleMu.Unlock()
-	m.ending()
-	m.proc.Kill()
+	m.MayEnd()
+	m.Process.Kill()
 }
 
 // Stop ends the process cleanly. It returns an error if that failed.
 func (m *Member) Stop() error {
 	m.lifecycleMu.Lock()
 	defer m.lifecycleMu.Unlock()
-	m.ending()
-	return m.proc.Stop(stopWithin)
+	m.MayEnd()
+	return m.Process.Stop(process.StopWithin)
 }
 
-// ending marks the current process as one that may end.
-func (m *Member) ending() {
+// MayEnd marks the current process as one that may end by itself.
+func (m *Member) MayEnd() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.mu.last != nil {
@@ -192,31 +156,10 @@ func (m *Member) ending() {
 	}
 }
 
-// Pause stops the process until Resume. It answers nothing meanwhile.
-func (m *Member) Pause() error { return m.proc.Signal(syscall.SIGSTOP) }
-
-// Resume ends a pause.
-func (m *Member) Resume() error { return m.proc.Signal(syscall.SIGCONT) }
-
-// Running reports whether the process was started and has not ended.
-func (m *Member) Running() bool { return m.proc.Running() }
-
-// CPU returns the CPU time that the running process has used.
-func (m *Member) CPU() (time.Duration, error) { return process.CPU(m.proc.Pid()) }
-
-// Ended returns a channel that is closed when the last started process has ended.
-func (m *Member) Ended() <-chan struct{} { return m.proc.Done() }
-
-// ExitErr returns how the last started process ended, once it has.
-func (m *Member) ExitErr() error { return m.proc.Err() }
-
-// MayEnd marks the current process as one that may end by itself.
-func (m *Member) MayEnd() { m.ending() }
-
 // Leaving marks the member as one that is leaving the cluster. It may end by itself, also after
 // another fault has restarted it.
 func (m *Member) Leaving() {
-	m.ending()
+	m.MayEnd()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.leaving = true
@@ -225,7 +168,7 @@ func (m *Member) Leaving() {
 // Gone marks the member as removed from the cluster. It may end by itself. While it runs, clients
 // still ask it.
 func (m *Member) Gone() {
-	m.ending()
+	m.MayEnd()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.gone = true
@@ -239,7 +182,7 @@ func (m *Member) Return() {
 }
 
 // Move gives a stopped member on loopback another address, counted as Config.FirstAddress is.
-func (m *Member) Move(address int) { m.addr = loopback(address) }
+func (m *Member) Move(address int) { m.Process.Host = loopback(address) }
 
 // Admin returns the client of the member's Admin service. The member must have served once.
 func (m *Member) Admin() ringdv1.AdminClient { return ringdv1.NewAdminClient(m.Conn()) }
@@ -261,7 +204,7 @@ func (m *Member) client() (workload.Member, bool) {
 	return workload.Member{
 		Name:         m.Name,
 		Addr:         m.mu.at,
-		HTTPAddr:     m.httpAddr(),
+		HTTPAddr:     m.HTTPAddr(),
 		RedisAddr:    m.RedisAddr(),
 		KV:           ringdv1.NewKVClient(m.mu.conn),
 		DataTypes:    ringdv1.NewDataTypesClient(m.mu.conn),
@@ -291,13 +234,13 @@ func (m *Member) LastMessage() string {
 }
 
 // Addr returns the address of the member's gRPC port.
-func (m *Member) Addr() string { return net.JoinHostPort(m.addr, strconv.Itoa(port)) }
+func (m *Member) Addr() string { return net.JoinHostPort(m.Process.Host, strconv.Itoa(port)) }
 
-// httpAddr returns the address of the member's HTTP port.
-func (m *Member) httpAddr() string { return net.JoinHostPort(m.addr, strconv.Itoa(port+2)) }
+// HTTPAddr returns the address of the member's HTTP port.
+func (m *Member) HTTPAddr() string { return net.JoinHostPort(m.Process.Host, strconv.Itoa(port+2)) }
 
 // RedisAddr returns the address that is kept for the member's Redis port.
-func (m *Member) RedisAddr() string { return net.JoinHostPort(m.addr, strconv.Itoa(port+3)) }
+func (m *Member) RedisAddr() string { return net.JoinHostPort(m.Process.Host, strconv.Itoa(port+3)) }
 
 // Copy copies the data directory of a member that isn't running.
 func (m *Member) Copy(to string) error {
@@ -305,6 +248,14 @@ func (m *Member) Copy(to string) error {
 		return fmt.Errorf("%s runs: only the directory of a stopped member can be copied", m.Name)
 	}
 	return os.CopyFS(to, os.DirFS(m.Dir))
+}
+
+// Snapshot makes a crash-consistent copy of a running member's data directory. It pauses the member meanwhile.
+func (m *Member) Snapshot(to string) error {
+	if err := m.Pause(); err != nil {
+		return err
+	}
+	return errors.Join(os.CopyFS(to, os.DirFS(m.Dir)), m.Resume())
 }
 
 // Replace replaces the content of the data directory by that of from, and saves the old content in

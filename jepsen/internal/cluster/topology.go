@@ -9,6 +9,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/process"
 )
 
 const (
@@ -62,15 +63,7 @@ func (c *Cluster) commitFirst(ctx context.Context) error {
 	members := c.Members()
 	admin := members[0].Admin()
 	return Wait(ctx, "all members to be known and the first ring to be committed", func(ctx context.Context) error {
-		s, err := admin.Status(ctx, &ringdv1.StatusRequest{})
-		if err != nil {
-			return err
-		}
-		if len(s.Members) < len(members) {
-			return fmt.Errorf("%d of %d members", len(s.Members), len(members))
-		}
-		_, err = admin.Commit(ctx, &ringdv1.CommitRequest{Epoch: s.Epoch})
-		return err
+		return process.CommitFirst(ctx, admin, len(members))
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/process"
 )
 
 // WaitServing waits until every member runs, has the ring, and sees all others.
@@ -24,16 +25,11 @@ func (c *Cluster) WaitServing(ctx context.Context) error {
 			}
 		}
 		err := c.each(ctx, func(_ context.Context, m *Member, s *ringdv1.StatusResponse) error {
-			alive := 0
-			for _, o := range s.Members {
-				if o.Liveness == ringdv1.Member_ALIVE {
-					alive++
-				}
+			if err := process.CheckServing(s, len(members)); err != nil {
+				return fmt.Errorf("%s: %w", m.Name, err)
 			}
-			// The status still lists removed members until their slots are rebuilt.
-			if !s.HasOwners || alive < len(members) || s.Leader == "" {
-				return fmt.Errorf("%s: has owners: %v; sees %d of %d alive; leader %q",
-					m.Name, s.HasOwners, alive, len(members), s.Leader)
+			if s.Leader == "" {
+				return fmt.Errorf("%s knows of no leader", m.Name)
 			}
 			epoch := s.Epoch.String()
 			epochs[epoch] = append(epochs[epoch], m.Name)
@@ -168,13 +164,13 @@ func (c *Cluster) Repair(ctx context.Context) (keys uint64, err error) {
 func (c *Cluster) WaitGone(ctx context.Context) error {
 	for _, m := range c.all() {
 		m.mu.Lock()
-		waits := m.mu.gone && m.proc.Running()
+		waits := m.mu.gone && m.Running()
 		m.mu.Unlock()
 		if !waits {
 			continue
 		}
 		select {
-		case <-m.Ended():
+		case <-m.Done():
 		case <-ctx.Done():
 			return fmt.Errorf("%s is out of the cluster and runs on: %w", m.Name, ctx.Err())
 		}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/internal/history"
 )
@@ -77,7 +78,7 @@ func mustRefuse(ctx context.Context, m *cluster.Member, why string, args ...stri
 	case err == nil:
 		m.Kill()
 		return "", &Breach{Text: fmt.Sprintf("%s served %s", m.Name, why)}
-	case errors.Is(err, cluster.ErrEnded):
+	case errors.Is(err, process.ErrEnded):
 		return "refused", nil
 	default:
 		return "did not serve", nil

@@ -104,10 +104,10 @@ func (d *memberDisks) loseUnsynced(ctx context.Context, c *cluster.Cluster, rng 
 	}
 	start := func(ctx context.Context) error {
 		defer c.Release(members...)
-		return together(members, func(m *cluster.Member) error { return m.Start(ctx) })
+		return cluster.Together(members, func(m *cluster.Member) error { return m.Start(ctx) })
 	}
 	a := &Active{Fault: history.Fault{Members: names(members), Detail: detail}, Heal: start}
-	err := together(members, crash)
+	err := cluster.Together(members, crash)
 	if err == nil && len(members) > (n-1)/2 {
 		a.Detail += ", back at once"
 		err = start(ctx)
@@ -261,12 +261,12 @@ func (d *memberDisks) lie(_ context.Context, c *cluster.Cluster, rng *rand.Rand)
 		Heal: func(ctx context.Context) error {
 			defer c.Release(members...)
 			return errors.Join(
-				together(members, func(m *cluster.Member) error {
+				cluster.Together(members, func(m *cluster.Member) error {
 					m.Kill()
 					d.of(m).Lie()
 					return d.of(m).Crash(faultfs.Loss{})
 				}),
-				together(members, func(m *cluster.Member) error { return m.Start(ctx) }),
+				cluster.Together(members, func(m *cluster.Member) error { return m.Start(ctx) }),
 			)
 		},
 	}, nil

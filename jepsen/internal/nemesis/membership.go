@@ -141,11 +141,11 @@ func changed(
 		if out != nil {
 			// The member stays claimed, so that no other fault breaks it while it leaves.
 			select {
-			case <-out.Ended():
+			case <-out.Done():
 			case <-ctx.Done():
 				return fmt.Errorf("%s does not end, though it leaves: %w", out.Name, ctx.Err())
 			}
-			if err := out.ExitErr(); err != nil {
+			if err := out.Err(); err != nil {
 				return &Breach{Text: fmt.Sprintf("%s ended with %v when it had left", out.Name, err)}
 			}
 			out.Gone()

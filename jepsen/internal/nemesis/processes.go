@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"sync"
 
 	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/internal/history"
@@ -30,12 +29,12 @@ func kill(name, does string, count func(*rand.Rand, int) int) *Nemesis {
 			if len(members) == 0 {
 				return nil, ErrNobody
 			}
-			together(members, func(m *cluster.Member) error { m.Kill(); return nil })
+			cluster.Together(members, func(m *cluster.Member) error { m.Kill(); return nil })
 			return &Active{
 				Fault: history.Fault{Members: names(members)},
 				Heal: func(ctx context.Context) error {
 					defer c.Release(members...)
-					return together(members, func(m *cluster.Member) error { return m.Start(ctx) })
+					return cluster.Together(members, func(m *cluster.Member) error { return m.Start(ctx) })
 				},
 			}, nil
 		},
@@ -43,16 +42,6 @@ func kill(name, does string, count func(*rand.Rand, int) int) *Nemesis {
 }
 
 // together calls do for all members at the same time.
-func together(members []*cluster.Member, do func(*cluster.Member) error) error {
-	errs := make([]error, len(members))
-	var running sync.WaitGroup
-	for i, m := range members {
-		running.Go(func() { errs[i] = do(m) })
-	}
-	running.Wait()
-	return errors.Join(errs...)
-}
-
 func pause() *Nemesis {
 	return &Nemesis{
 		Name: "pause", Does: "members stand still (SIGSTOP), never a majority, and go on where they were",
@@ -63,9 +52,9 @@ func pause() *Nemesis {
 			}
 			heal := func(context.Context) error {
 				defer c.Release(members...)
-				return together(members, (*cluster.Member).Resume)
+				return cluster.Together(members, (*cluster.Member).Resume)
 			}
-			if err := together(members, (*cluster.Member).Pause); err != nil {
+			if err := cluster.Together(members, (*cluster.Member).Pause); err != nil {
 				return nil, errors.Join(err, heal(context.Background()))
 			}
 			return &Active{Fault: history.Fault{Members: names(members)}, Heal: heal}, nil

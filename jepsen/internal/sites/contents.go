@@ -18,7 +18,7 @@ func (s *site) read(ctx context.Context) (bucketContents, error) {
 	found := make(bucketContents)
 	for item, err := range s.bucket().Range(ctx, client.Range{Values: true}, client.R(client.All)) {
 		if err != nil {
-			return nil, fmt.Errorf("reading %s: %w", s.name, err)
+			return nil, fmt.Errorf("reading %s: %w", s.Name, err)
 		}
 		for _, sibling := range item.Siblings {
 			if !sibling.Deleted {
@@ -58,7 +58,7 @@ func checkHold(ctx context.Context, wanted bucketContents, sites ...*site) error
 			return err
 		}
 		if err := found.checkEqual(wanted); err != nil {
-			return fmt.Errorf("at %s, %w", s.name, err)
+			return fmt.Errorf("at %s, %w", s.Name, err)
 		}
 	}
 	return nil
@@ -66,9 +66,9 @@ func checkHold(ctx context.Context, wanted bucketContents, sites ...*site) error
 
 // awaitForgotten waits until no owner has a value or a tombstone of the keys.
 func (s *site) awaitForgotten(ctx context.Context, keys []string) error {
-	return await(ctx, s.name+" to remove its tombstones", waitWithin, func(ctx context.Context) error {
+	return await(ctx, s.Name+" to remove its tombstones", waitWithin, func(ctx context.Context) error {
 		for ; len(keys) > 0; keys = keys[1:] {
-			found, err := s.client.Admin().Inspect(ctx, &ringdv1.InspectRequest{Key: keyOf(keys[0])})
+			found, err := s.Client.Admin().Inspect(ctx, &ringdv1.InspectRequest{Key: keyOf(keys[0])})
 			if err != nil {
 				return err
 			}

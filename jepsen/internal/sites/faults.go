@@ -39,8 +39,10 @@ type faultScenario struct {
 }
 
 func runFaults(ctx context.Context, w *linkedSites) error {
-	sites, err := w.createSites(ctx, siteConfig{"east", 3, 3, 32}, siteConfig{"west", 3, 2, 64},
-		siteConfig{"south", 2, 1, 8})
+	sites, err := w.createSites(ctx,
+		cluster.SiteConfig{Name: "east", Members: 3, Replicas: 3, Partitions: 32},
+		cluster.SiteConfig{Name: "west", Members: 3, Replicas: 2, Partitions: 64},
+		cluster.SiteConfig{Name: "south", Members: 2, Replicas: 1, Partitions: 8})
 	if err != nil {
 		return err
 	}
@@ -93,11 +95,11 @@ func (f *faultScenario) work(ctx context.Context, s *site) {
 	f.running.Go(func() {
 		for pause(f.working, upTo(killEvery)) == nil {
 			for _, m := range s.Claim(random, 1) {
-				f.say("%s of %s is killed", m.Name, s.name)
+				f.say("%s of %s is killed", m.Name, s.Name)
 				m.Kill()
 				_ = pause(f.working, upTo(killedFor)) // the member has to start in any case
 				if err := m.Start(ctx); err != nil {
-					f.fail("%s of %s does not start: %v", m.Name, s.name, err)
+					f.fail("%s of %s does not start: %v", m.Name, s.Name, err)
 				}
 				s.Release(m)
 			}
@@ -119,8 +121,9 @@ func (f *faultScenario) cutWest(ctx context.Context) error {
 // during its first copy.
 func (f *faultScenario) wipeSouth(ctx context.Context) error {
 	var claimed []*cluster.Member
+	members := f.south.config.Members
 	err := await(ctx, "the members of south", waitWithin, func(context.Context) error {
-		if claimed = append(claimed, f.south.Claim(f.random, f.south.members)...); len(claimed) < f.south.members {
+		if claimed = append(claimed, f.south.Claim(f.random, members)...); len(claimed) < members {
 			return errors.New("a member is down")
 		}
 		return nil
@@ -133,7 +136,7 @@ func (f *faultScenario) wipeSouth(ctx context.Context) error {
 	}
 	f.south.isWiped.Store(true)
 	f.say("south is wiped")
-	founded, err := f.createSites(ctx, f.south.siteConfig)
+	founded, err := f.createSites(ctx, f.south.config)
 	if err != nil {
 		return err
 	}
@@ -155,7 +158,7 @@ func (f *faultScenario) grow(s *site) scenarioStep {
 			return err
 		}
 		defer s.Release(m)
-		f.say("%s joins %s", m.Name, s.name)
+		f.say("%s joins %s", m.Name, s.Name)
 		return s.Commit(ctx, f.random, cluster.Change(m, ringdv1.MemberChange_JOIN))
 	}
 }
@@ -171,7 +174,7 @@ func (f *faultScenario) outlastTombstones(ctx context.Context) error {
 		if err := s.awaitForgotten(ctx, deleted); err != nil {
 			return err
 		}
-		f.say("%s has no tombstones of %d deleted keys that the other side still holds", s.name, len(deleted))
+		f.say("%s has no tombstones of %d deleted keys that the other side still holds", s.Name, len(deleted))
 	}
 	return nil
 }
@@ -218,7 +221,7 @@ func (f *faultScenario) judge(ctx context.Context) error {
 			return err
 		}
 		anomalies := ledger.judge(final)
-		f.say("%s has %d keys, and %d anomalies", s.name, len(final), len(anomalies))
+		f.say("%s has %d keys, and %d anomalies", s.Name, len(final), len(anomalies))
 		for _, anomaly := range anomalies[:min(len(anomalies), anomaliesMax)] {
 			f.fail("%s", anomaly)
 		}

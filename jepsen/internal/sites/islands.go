@@ -13,6 +13,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/jepsen/internal/cluster"
 )
 
 const (
@@ -38,9 +39,9 @@ type islandScenario struct {
 }
 
 func runIslands(ctx context.Context, w *linkedSites) error {
-	shapes := []siteConfig{{"hub", 3, 3, 64}}
+	shapes := []cluster.SiteConfig{{Name: "hub", Members: 3, Replicas: 3, Partitions: 64}}
 	for i := range islandCount {
-		shapes = append(shapes, siteConfig{fmt.Sprint("island", i+1), 1, 1, 8})
+		shapes = append(shapes, cluster.SiteConfig{Name: fmt.Sprint("island", i+1), Members: 1, Replicas: 1, Partitions: 8})
 	}
 	sites, err := w.createSites(ctx, shapes...)
 	if err != nil {
@@ -133,7 +134,7 @@ func (s *islandScenario) deleteAll(ctx context.Context) error {
 		}
 	}
 	s.say("no site has a tombstone of the %d keys that were deleted last, and that %s still holds",
-		len(s.doomed), s.absent.name)
+		len(s.doomed), s.absent.Name)
 	return nil
 }
 
@@ -168,7 +169,7 @@ func (s *islandScenario) reunite(ctx context.Context) error {
 		s.fail("%v", err)
 	} else {
 		s.say("all sites have the same %d keys: none is back, and the %d that %s wrote meanwhile have arrived",
-			len(s.wanted), doomedKeys, s.absent.name)
+			len(s.wanted), doomedKeys, s.absent.Name)
 	}
 	return ctx.Err()
 }

@@ -42,17 +42,17 @@ func (l writeLedger) judge(final bucketContents) (anomalies []string) {
 	}
 	for _, w := range l {
 		if w.isBinding() && w.value != "" && replacers[w.value] == nil && !slices.Contains(final[w.key], w.value) {
-			report("lost: %s of key %s, which %s acknowledged at %v", w.value, w.key, w.site.name, w.ended)
+			report("lost: %s of key %s, which %s acknowledged at %v", w.value, w.key, w.site.Name, w.ended)
 		}
 		for _, value := range w.replaces {
 			if w.isBinding() && slices.Contains(final[w.key], value) {
-				report("back: %s of key %s, which %s removed at %v", value, w.key, w.site.name, w.ended)
+				report("back: %s of key %s, which %s removed at %v", value, w.key, w.site.Name, w.ended)
 			}
 			// A later write may remove a revived value again, and the final contents would then hide it.
 			for _, earlier := range replacers[value] {
 				if earlier.isAcknowledged && earlier.site == w.site && earlier.ended < w.began {
 					report("back: %s of key %s, which %s removed at %v, and read at %v",
-						value, w.key, w.site.name, earlier.ended, w.began)
+						value, w.key, w.site.Name, earlier.ended, w.began)
 				}
 			}
 		}

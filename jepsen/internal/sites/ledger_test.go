@@ -4,10 +4,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringd/ringd/jepsen/internal/cluster"
 )
 
 func TestJudge(t *testing.T) {
-	east, west, wiped := new(site), new(site), new(site)
+	named := func(name string) *site { return &site{Site: &cluster.Site{Name: name}} }
+	east, west, wiped := named("east"), named("west"), named("wiped")
 	wiped.isWiped.Store(true)
 	acknowledged := func(s *site, value string, replaces ...string) writeRecord {
 		return writeRecord{site: s, value: value, replaces: replaces, isAcknowledged: true}

@@ -7,14 +7,14 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-func (s *site) links() ringdv1.SitesClient { return ringdv1.NewSitesClient(s.client.Conn()) }
+func (s *site) links() ringdv1.SitesClient { return ringdv1.NewSitesClient(s.Client.Conn()) }
 
 // link returns the step in which s dials the other site, and shares the type both ways.
 func (s *site) link(other *site) scenarioStep {
 	return func(ctx context.Context) error {
-		err := await(ctx, s.name+" to link "+other.name, equalWithin, func(ctx context.Context) error {
+		err := await(ctx, s.Name+" to link "+other.Name, equalWithin, func(ctx context.Context) error {
 			_, err := s.links().LinkSite(ctx, &ringdv1.LinkSiteRequest{
-				Site: other.name, OwnName: s.name, Addresses: other.addresses(), BucketTypes: []string{sharedType},
+				Site: other.Name, OwnName: s.Name, Addresses: other.Addresses(), BucketTypes: []string{sharedType},
 			})
 			return err
 		})
@@ -27,7 +27,7 @@ func (s *site) link(other *site) scenarioStep {
 
 // awaitCaughtUp waits until the site's links report that their first copies have ended.
 func (s *site) awaitCaughtUp(ctx context.Context) error {
-	return await(ctx, "the first copy at "+s.name, waitWithin, func(ctx context.Context) error {
+	return await(ctx, "the first copy at "+s.Name, waitWithin, func(ctx context.Context) error {
 		list, err := s.links().ListSites(ctx, new(ringdv1.ListSitesRequest))
 		for _, link := range list.GetLinks() {
 			if t := link.Types[0]; min(t.Incoming.GetCellsCopied(), t.Outgoing.GetCellsCopied()) < t.Cells {
@@ -43,7 +43,7 @@ func (s *site) verify(other *site) scenarioStep {
 	return func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, waitWithin)
 		defer cancel()
-		stream, err := s.links().VerifySite(ctx, &ringdv1.VerifySiteRequest{Site: other.name, BucketType: sharedType})
+		stream, err := s.links().VerifySite(ctx, &ringdv1.VerifySiteRequest{Site: other.Name, BucketType: sharedType})
 		if err != nil {
 			return err
 		}

@@ -10,10 +10,13 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/jepsen/internal/cluster"
 )
 
 // defaultSiteConfig returns the configuration of a cluster with ringd's defaults.
-func defaultSiteConfig(name string) siteConfig { return siteConfig{name, 3, 3, 256} }
+func defaultSiteConfig(name string) cluster.SiteConfig {
+	return cluster.SiteConfig{Name: name, Members: 3, Replicas: 3, Partitions: 256}
+}
 
 // foundPair starts two usual sites. They share a type in which the last write wins, so that a put needs no read.
 func (w *linkedSites) foundPair(ctx context.Context) (near, far *site, _ error) {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
 )
 
@@ -74,6 +75,14 @@ const waitWithin = 10 * time.Minute
 // The members' data is removed if the run has passed.
 func (s Scenario) Run(ctx context.Context, c Config, out io.Writer) (passed bool, err error) {
 	w := &linkedSites{Config: c, network: hosts.Join(c.Network), out: out, began: time.Now()}
+	w.clusters = cluster.NewSites(cluster.Config{
+		Program: c.Ringd,
+		Data:    filepath.Join(c.Dir, "data"),
+		Logs:    filepath.Join(c.Dir, "logs"),
+		Network: w.network,
+		Args:    []string{"--memory", "1GiB"}, // all members share one machine
+		Since:   w.since,
+	})
 	w.say("%s with seed %d, in %s", s.Name, c.Seed, c.Dir)
 	err = s.run(ctx, w)
 	if err := errors.Join(err, w.close()); err != nil {

@@ -3,7 +3,6 @@ package sites
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -19,81 +18,56 @@ import (
 // The sites share one bucket type, and use one bucket of it.
 const sharedType, bucketName = "shared", "b"
 
-// siteConfig is the configuration with which a site is created.
-type siteConfig struct {
-	name                          string
-	members, replicas, partitions int
-}
-
 // site is one cluster. A wiped site is followed by another one with the same configuration.
 type site struct {
-	siteConfig
-	*cluster.Cluster
+	*cluster.Site
+	config  cluster.SiteConfig
 	hosts   []*hosts.Host
-	client  *client.Client
 	isWiped atomic.Bool
 }
 
 // createSites starts a site for each configuration.
-func (w *linkedSites) createSites(ctx context.Context, shapes ...siteConfig) ([]*site, error) {
+func (w *linkedSites) createSites(ctx context.Context, configs ...cluster.SiteConfig) ([]*site, error) {
 	ctx, cancel := context.WithTimeout(ctx, waitWithin)
 	defer cancel()
 	var founded []*site
-	for _, shape := range shapes {
-		s, dir := &site{siteConfig: shape}, fmt.Sprintf("%d-%s", len(w.sites), shape.name)
-		s.Cluster = cluster.New(cluster.Config{
-			Program:    w.Ringd,
-			Data:       filepath.Join(w.Dir, "data", dir),
-			Logs:       filepath.Join(w.Dir, "logs", dir),
-			Network:    w.network,
-			Members:    s.members,
-			Replicas:   s.replicas,
-			Partitions: s.partitions,
-			Since:      w.since,
-			Hooks: []cluster.Hook{func(_ context.Context, m *cluster.Member) (func() error, error) {
-				m.Args = append(m.Args, "--memory", "1GiB") // all members share one machine
-				if cores, ok := w.cores[s.name]; ok {
-					m.Wrap = append(m.Wrap, "taskset", "--cpu-list", cores)
-				}
-				return nil, w.place(s, m.Host)
-			}},
+	for _, config := range configs {
+		s := &site{config: config}
+		s.Site = w.clusters.Add(config, func(_ context.Context, m *cluster.Member) (func() error, error) {
+			if cores, ok := w.cores[s.Name]; ok {
+				m.Wrap = append(m.Wrap, "taskset", "--cpu-list", cores)
+			}
+			return nil, w.place(s, m.Host)
 		})
-		w.sites, founded = append(w.sites, s), append(founded, s)
+		w.sites = append(w.sites, s)
+		founded = append(founded, s)
 		if err := inOrder(ctx, s.Start, s.connect); err != nil {
-			return nil, fmt.Errorf("site %s: %w", s.name, err)
+			return nil, fmt.Errorf("site %s: %w", s.Name, err)
 		}
-		w.say("%s is founded: members %d, n %d, partitions %d", s.name, s.members, s.replicas, s.partitions)
+		w.say("%s is founded: members %d, n %d, partitions %d", s.Name, config.Members, config.Replicas, config.Partitions)
 	}
 	return founded, nil
 }
 
-func (s *site) connect(ctx context.Context) (err error) {
+func (s *site) connect(ctx context.Context) error {
 	config := client.DefaultConfig()
 	config.Timeout = time.Minute
-	s.client, err = client.DialConfig(ctx, config, s.addresses()...)
-	return err
+	return s.Connect(ctx, config)
 }
 
-func (s *site) addresses() (all []string) {
-	for _, m := range s.Clients() {
-		all = append(all, m.Addr)
-	}
-	return all
-}
-
-func (s *site) bucket() *client.Bucket { return s.client.BucketType(sharedType).Bucket(bucketName) }
+func (s *site) bucket() *client.Bucket { return s.Client.BucketType(sharedType).Bucket(bucketName) }
 
 // create creates the shared type with the properties of t.
 func (s *site) create(ctx context.Context, t *ringdv1.BucketType) error {
 	t.Name = sharedType
-	if _, err := s.client.Admin().CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t}); err != nil {
+	if _, err := s.Client.Admin().CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t}); err != nil {
 		return err
 	}
 	return s.awaitType(ctx)
 }
 
 func (s *site) awaitType(ctx context.Context) error {
-	return await(ctx, "all members of "+s.name+
+	return await(ctx, "all members of "+s.Name+
 		" to know the bucket type", time.Minute, func(ctx context.Context) error {
 		for _, m := range s.Clients() {
 			_, err := m.Admin.DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: sharedType})
@@ -107,8 +81,8 @@ func (s *site) awaitType(ctx context.Context) error {
 
 // forgetSoon gives the shared type the shortest retention, so that the site removes tombstones after two minutes.
 func (s *site) forgetSoon(ctx context.Context) error {
-	return await(ctx, "the retention at "+s.name, time.Minute, func(ctx context.Context) error {
-		_, err := s.client.Admin().UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{
+	return await(ctx, "the retention at "+s.Name, time.Minute, func(ctx context.Context) error {
+		_, err := s.Client.Admin().UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{
 			BucketType: &ringdv1.BucketType{Name: sharedType, FeedRetention: durationpb.New(time.Minute)},
 		})
 		return err
@@ -130,7 +104,7 @@ func (s *site) metric(ctx context.Context, name string) (sum float64, _ error) {
 // cpu returns the CPU time that the members have used. All of them have to run.
 func (s *site) cpu() (sum time.Duration) {
 	for _, m := range s.Members() {
-		used, _ := m.CPU() // a member that has died fails the run
+		used, _ := process.CPU(m.Pid()) // a member that has died fails the run
 		sum += used
 	}
 	return sum

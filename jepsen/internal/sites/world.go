@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
 	"github.com/ringd/ringd/jepsen/internal/slowlink"
 )
@@ -24,7 +25,8 @@ type linkedSites struct {
 	// cores has, by the name of a site, the only processors that its members may use, as a list for taskset.
 	cores map[string]string
 
-	sites []*site // also those that were wiped
+	clusters *cluster.Sites
+	sites    []*site // also those that were wiped
 	// isolated is the site that is isolated from all others, or nil.
 	isolated *site
 	cuts     []*hosts.Fault
@@ -64,7 +66,7 @@ func (w *linkedSites) place(s *site, h *hosts.Host) error {
 
 // cutOff drops all packets between s and the other sites, until heal.
 func (w *linkedSites) cutOff(s *site) error {
-	w.say("%s is cut off", s.name)
+	w.say("%s is cut off", s.Name)
 	w.isolated = s
 	var pairs []hosts.Pair
 	for _, other := range w.sites {
@@ -84,7 +86,7 @@ func (w *linkedSites) cut(pairs []hosts.Pair) error {
 }
 
 func (w *linkedSites) heal() (err error) {
-	w.say("%s is back", w.isolated.name)
+	w.say("%s is back", w.isolated.Name)
 	for _, fault := range w.cuts {
 		err = errors.Join(err, fault.Heal())
 	}
@@ -93,17 +95,11 @@ func (w *linkedSites) heal() (err error) {
 	return err
 }
 
-func (w *linkedSites) close() (err error) {
-	for _, s := range w.sites {
-		for _, death := range s.Died() {
-			w.fail("at %s, %s", s.name, death)
-		}
-		if s.client != nil {
-			err = errors.Join(err, s.client.Close())
-		}
-		err = errors.Join(err, s.Close())
+func (w *linkedSites) close() error {
+	for _, death := range w.clusters.Died() {
+		w.fail("%s", death)
 	}
-	return errors.Join(err, w.network.Close())
+	return errors.Join(w.clusters.Close(), w.network.Close())
 }
 
 // scenarioStep is a part of a scenario.

@@ -63,7 +63,7 @@ func (c *writers) replace(ctx context.Context, s *site, key string, deletes bool
 	options := &ringdv1.WriteOptions{Sloppy: new(false)}
 	switch {
 	case !deletes:
-		w.value = fmt.Sprint(s.name, c.values.Add(1))
+		w.value = fmt.Sprint(s.Name, c.values.Add(1))
 		_, err = kv.Put(ctx, &ringdv1.PutRequest{
 			Key:     keyOf(key),
 			Value:   []byte(w.value),
@@ -87,7 +87,7 @@ func (c *writers) replace(ctx context.Context, s *site, key string, deletes bool
 // replaceAll does what replace does for each key, until it succeeds.
 func (c *writers) replaceAll(ctx context.Context, s *site, keys []string, deletes bool) error {
 	return inParallel(ctx, 8, len(keys), func(i int) error {
-		return await(ctx, "a write at "+s.name, waitWithin, func(ctx context.Context) error {
+		return await(ctx, "a write at "+s.Name, waitWithin, func(ctx context.Context) error {
 			return c.replace(ctx, s, keys[i], deletes)
 		})
 	})

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/process"
 )
 
 // The deliveries of steps, as HTTP and ringctl name them. The default is never named in a request.
@@ -63,9 +64,8 @@ func sendRingctl(ctx context.Context, s *Session, q stepRequest, args ...string)
 	if q.delivery != byDefault {
 		args = append(args, "--delivery", q.delivery)
 	}
-	cmd := exec.CommandContext(ctx, s.Processes.Ringctl, append(args, "--addr", q.at.Addr)...)
-	cmd.Env = []string{"HOME=" + s.Processes.Dir} // the user's own configuration must not lead to another cluster
-	out, err := cmd.CombinedOutput()
+	ringctl := process.IsolatedCtl(s.Processes.Ringctl, s.Processes.Dir, "--addr", q.at.Addr)
+	out, err := ringctl.Command(ctx, args...).CombinedOutput()
 	switch exit, hasExited := errors.AsType[*exec.ExitError](err); {
 	case !hasExited:
 		return err
