@@ -19,7 +19,7 @@ func crowdedCluster(t *testing.T) *cluster {
 	c := newCluster(t)
 	c.answerEntries = 16
 	c.leaves = 64
-	c.allowSparseTrees()
+	c.restartAll()
 	c.fill(800)
 	c.round()
 	c.wantScans("")

@@ -160,7 +160,7 @@ func TestCopyForgetsWhatWasDeleted(t *testing.T) {
 // TestCopyIsNoWitness: a copy lacks a value that it has seen. The owners keep the value all the same. They
 // also keep values that the copy left out of a later write.
 func TestCopyIsNoWitness(t *testing.T) {
-	c := everywhere(t)
+	c := everywhere(t).withDenseTrees() // sparse trees would notice the loss
 	c.putAll("k", "v", nil, "B", "C", "F", "G")
 	c.copies()
 	f := c.host("F")
@@ -216,7 +216,7 @@ func TestCopyGivesWayToASlot(t *testing.T) {
 // An owner that gets the object from the copy would take missing values for overwritten, although the copy
 // may only have lost them.
 func TestCopyKeepsAWriteWholeOrNotAtAll(t *testing.T) {
-	c := everywhere(t)
+	c := everywhere(t).withDenseTrees() // sparse trees would notice the loss
 	c.putAll("k", "first", nil, "B", "C", "F")
 	both := c.putAll("k", "second", nil, "B", "C", "F")
 	c.agree("A", "F")

@@ -14,9 +14,15 @@ import (
 // One exchange brings over every key of every class, also if pages end inside a leaf, and more keys or leaves
 // differ than are compared at a time.
 func TestExchangeWithTinyPages(t *testing.T) {
-	for _, leaves := range []uint32{5, 1000} {
+	for _, test := range []struct {
+		leaves  uint32
+		isDense bool // dense trees have no key log, so the exchange lists their entries
+	}{{5, false}, {1000, false}, {5, true}, {1000, true}} {
 		c := tinyPages(t)
-		c.leaves = leaves
+		if test.isDense {
+			c.withDenseTrees()
+		}
+		c.leaves = test.leaves
 		c.host("A").start()
 		c.host("B").start()
 		for i := range 300 {

@@ -142,7 +142,7 @@ func TestRebuildsReadOnceAndAreIngested(t *testing.T) {
 			c := newCluster(t)
 			c.leaves = 64
 			c.inlineBytes = 4 << 10
-			c.allowSparseTrees()
+			c.restartAll()
 			c.fillWith(test.keys, test.valueBytes)
 			c.host("B").wipe()
 			c.intercept = func(to *host, m replica.Message) replica.Message {

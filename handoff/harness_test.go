@@ -41,8 +41,8 @@ type cluster struct {
 	inlineBytes int
 	// leaves is the size of the Merkle trees of members that start from now on.
 	leaves uint32
-	// sparse allows sparse Merkle trees to members that start from now on.
-	sparse bool
+	// dense keeps the Merkle trees of members that start from now on from becoming sparse.
+	dense bool
 	// hidesKeyLogs makes ops compare the vnodes like those with dense trees.
 	hidesKeyLogs bool
 }
@@ -141,7 +141,7 @@ func (h *host) start() {
 	}
 	config.HintBytesMax = h.c.hintBytesMax
 	config.ContextEntries = 0 // contexts lose every entry that they can do without
-	config.KeepsDenseTrees = !h.c.sparse
+	config.KeepsDenseTrees = h.c.dense
 	h.startedWith = config.Installed
 	h.machine, h.open, h.down = vnode.NewExecutor(config), nil, false
 }

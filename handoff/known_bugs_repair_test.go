@@ -250,7 +250,7 @@ func TestSumsOfAnEarlierLifeAreNotTakenUp(t *testing.T) {
 	c.wantTreesRight("A")
 }
 
-// A disk or a bug has changed the index or the data, so that they differ. The check finds the key, and
+// A disk or a bug has changed a dense tree or the data, so that they differ. The check finds the key, and
 // corrects its entry and the sums.
 func TestCheckFindsWhatTheTreeHides(t *testing.T) {
 	for name, plant := range map[string]func(b *storage.Batch, entry []byte){
@@ -260,7 +260,7 @@ func TestCheckFindsWhatTheTreeHides(t *testing.T) {
 		"record missing":           func(b *storage.Batch, _ []byte) { b.Delete(dataKeyOf(key("k7"))) },
 	} {
 		for _, summed := range []bool{false, true} {
-			c := newCluster(t)
+			c := newCluster(t).withDenseTrees()
 			for i := range 20 {
 				c.put("A", fmt.Sprintf("k%d", i), "v", nil, "B", "C")
 			}

@@ -13,20 +13,27 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// sparseCluster returns a cluster with sparse trees, in which A, B and C have the keys k0000 and so on, and have seen
+// sparseCluster returns a cluster in which A, B and C have the keys k0000 and so on, and have seen
 // each other's writes. A scan takes several pages.
 func sparseCluster(t *testing.T, keys int) *cluster {
 	c := newCluster(t)
 	c.answerEntries = 16
-	c.allowSparseTrees()
+	c.restartAll()
 	c.fill(keys)
 	c.round()
 	return c
 }
 
-// allowSparseTrees restarts all members with sparse trees.
-func (c *cluster) allowSparseTrees() {
-	c.sparse = true
+// withDenseTrees makes a new cluster store the dense Merkle trees of releases up to 0.2, which a vnode
+// uses until it has converted them. Call it before the first request.
+func (c *cluster) withDenseTrees() *cluster {
+	c.dense = true
+	c.restartAll()
+	return c
+}
+
+// restartAll restarts all members, with the cluster's current settings.
+func (c *cluster) restartAll() {
 	for _, h := range c.members {
 		h.restart()
 	}
@@ -316,9 +323,9 @@ func TestMoveUnderLoadNeedsNoScan(t *testing.T) {
 
 // Trees become sparse with their entries in place. They are compared with those that are still dense.
 func TestTreesBecomeSparse(t *testing.T) {
-	c := newCluster(t)
+	c := newCluster(t).withDenseTrees()
 	c.fill(40)
-	c.sparse = true
+	c.dense = false
 	c.host("B").restart()
 	c.host("C").restart()
 	c.overwrite("k0001", "outdates its entry", "B", "C")

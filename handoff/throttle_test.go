@@ -69,7 +69,7 @@ func TestBatchesAndWindow(t *testing.T) {
 
 // Exchanges and deliveries wait for the throttle too, and finish only when the delayed objects have arrived.
 func TestThrottledOpsFinish(t *testing.T) {
-	c := tinyPages(t)
+	c := tinyPages(t).withDenseTrees() // with sparse trees, the throttle is also charged for reading keys
 	for i := range 15 {
 		c.put([]string{"A", "B", "F"}[i%3], fmt.Sprint(i), "v", nil)
 	}

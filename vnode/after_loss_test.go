@@ -11,7 +11,7 @@ import (
 
 // newOwnerWithSilentLoss returns an owner that has seen the write foreign(1) of the key k, and lost it.
 func newOwnerWithSilentLoss(t *testing.T) *bench {
-	b := newOwner(t).withSparseTrees()
+	b := newOwner(t)
 	b.do(replicated("k", "old", foreign(1)))
 	b.exchanged(covering(foreign(1)), other)
 	b.loseSilently(keyNamed("k"))
@@ -59,8 +59,9 @@ func TestSoleOwnerOfASharedStrictTypeWaitsForAnOperator(t *testing.T) {
 }
 
 // newOwnerWithSuspects returns an owner whose keys k and l lie in a lost range.
-func newOwnerWithSuspects(t *testing.T) *bench {
-	b := newOwner(t)
+func newOwnerWithSuspects(t *testing.T) *bench { return newOwner(t).withSuspects() }
+
+func (b *bench) withSuspects() *bench {
 	b.do(replicated("k", "old", foreign(1)))
 	b.do(replicated("l", "v", foreign(3)))
 	b.loseRanges(fromKToM())
@@ -97,7 +98,7 @@ func TestRemovedSuspectIsNotTakenForDeleted(t *testing.T) {
 
 // Empty trees would let anti-entropy pass on the seen vector without the surviving objects.
 func TestSparseTreesAreBuiltFromTheObjectsThatSurviveALoss(t *testing.T) {
-	b := newOwner(t).withSparseTrees()
+	b := newOwner(t)
 	b.do(set("k", "v"))
 	roots := b.do(replica.BeginExchange{}).(replica.StatusAnswer).Roots
 	b.restart()

@@ -28,7 +28,7 @@ func newOwnerOfAll(t *testing.T) *bench {
 	b.config.BucketTypes["strict"] = replica.NewStrictBucketType("strict", 3)
 	b.config.BucketTypes["default"] = replica.BucketType{N: 3, Feed: replica.Feed{ID: 7, Retention: retention}, Sharing: replica.Sharing{ID: 1, Seed: 1}}
 	b.addType("old", 3)
-	b.withSparseTrees()
+	b.restart()
 	b.lead(proposal(largeValue))
 	for _, key := range []string{"old/k", "people/k", "logged"} {
 		b.do(set(key, largeValue))

@@ -423,7 +423,7 @@ func (b *bench) reapAll(limit int) (total replica.ReapAnswer) {
 	b.t.Helper()
 	ask := replica.Reap{Limit: limit}
 	for range 100 {
-		a := b.do(ask).(replica.ReapAnswer)
+		a := b.reapPage(ask)
 		if total.Reaped, total.Kept = total.Reaped+a.Reaped, total.Kept+a.Kept; a.Done {
 			return total
 		}

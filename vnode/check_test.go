@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
 )
@@ -33,7 +34,7 @@ func TestReaderFindsAMissingValue(t *testing.T) {
 func TestCheckSumsKeepsToItsLimit(t *testing.T) {
 	b := newOwner(t)
 	for i := range 40 {
-		b.do(set(fmt.Sprint(i), "v"))
+		b.do(replicated(fmt.Sprint(i), "", foreign(causal.Actor(i+1)))) // a deletion has an entry
 	}
 	checked := 0
 	for from := range allLeaves.To {

@@ -131,8 +131,8 @@ func TestLargeRecordsAreSummedUp(t *testing.T) {
 	}
 	before := b.total()
 	b.now = b.now.Add(2 * window)
-	b.ask(request("reap", replica.Reap{Limit: 1000}))
-	b.ask(request("reap", replica.Reap{Limit: 1000}))
+	b.reapPage(replica.Reap{Limit: 1000})
+	b.reapPage(replica.Reap{Limit: 1000})
 	if got := b.total(); got.Cmp(before) != 0 {
 		t.Errorf("it is at %v after its increments were folded, and was at %v before", got, before)
 	}

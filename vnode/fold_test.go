@@ -94,7 +94,7 @@ func TestRecordsAreSummedUp(t *testing.T) {
 	b.start(1, true)
 	check := func(when string, value int64, records int, folded bool) causal.Vector {
 		t.Helper()
-		b.ask(request("reap", replica.Reap{Limit: 100}))
+		b.reap()
 		gotValue, gotRecords, gotFolded, all := b.counted()
 		if gotValue != value || gotRecords != records || gotFolded != folded {
 			t.Fatalf("%s: the counter is %d, of %d records, summed up: %v; want %d of %d, %v", when, gotValue, gotRecords, gotFolded, value, records, folded)

@@ -82,7 +82,6 @@ func (b *bench) start(count uint64, proven bool) {
 	c.Random = func() uint64 { b.actors++; return 1000 + b.actors }
 	c.InlineBytes, c.Leaves = 64, b.leaves
 	c.FetchesMax = 4
-	c.KeepsDenseTrees = true // see withSparseTrees
 	b.config = c
 	b.machine, b.open, b.notices = vnode.NewExecutor(c), nil, nil
 }

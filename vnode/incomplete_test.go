@@ -50,9 +50,9 @@ func TestFormerOwnerGivesUpItsIntactSuspects(t *testing.T) {
 	b.equal("records", left, [][]byte{diskKey(keyNamed("l"))})
 }
 
-// The loss has emptied the Merkle trees, so the suspect may have no entry that its removal could take out.
+// The loss has emptied the dense Merkle trees, so the suspect may have no entry that its removal could take out.
 func TestRemovedSuspectLeavesNoTraceInTheTrees(t *testing.T) {
-	b := newOwnerWithSuspects(t)
+	b := newOwner(t).withDenseTrees().withSuspects()
 	before := b.status()
 	b.do(outdatedK)
 	after := b.status()
@@ -79,7 +79,7 @@ func TestFormerSeenVectorDoesNotRefuteAFurtherLoss(t *testing.T) {
 			b.loseRanges(fromKToM())
 			b.do(replica.CheckTree{Limit: 9})
 			b.loseSilently(j)
-			b.do(replica.CheckSums{Class: 3, Range: replica.LeafRange{To: b.leaves}})
+			b.do(replica.CheckTree{Limit: 9})
 		},
 		"the vector may be that of a copy": func(b *bench) {
 			b.tamper(func(changes *storage.Batch) {
@@ -103,7 +103,7 @@ func TestFormerSeenVectorDoesNotRefuteAFurtherLoss(t *testing.T) {
 func (b *bench) loseWhileRunning(k replica.Key) {
 	b.t.Helper()
 	b.tamper(func(changes *storage.Batch) { changes.Delete(diskKey(k)) })
-	b.do(replica.CheckSums{Class: b.config.BucketTypes[k.Type].N, Range: replica.LeafRange{To: b.leaves}})
+	b.do(replica.CheckTree{Limit: 99})
 }
 
 func TestLossEndsTheAntiEntropySession(t *testing.T) {
@@ -209,7 +209,7 @@ func TestIncompleteVnodeKeepsTheTombstoneOfASum(t *testing.T) {
 
 // The vnode would send the other site a deletion of the lost key.
 func TestImportFindsASilentLoss(t *testing.T) {
-	b := newOwner(t).withSparseTrees()
+	b := newOwner(t)
 	b.config.BucketTypes["default"] = replica.BucketType{N: 3, Sharing: replica.Sharing{ID: 1, Seed: 1}}
 	b.install()
 	write := replicated(b.keyInCell(), "v", foreign(1))

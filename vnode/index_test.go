@@ -15,10 +15,12 @@ import (
 // checkIndexes checks that the vnode's own checks find nothing to correct.
 func (b *bench) checkIndexes() {
 	b.t.Helper()
+	b.equal("trees", b.machine.CheckTrees(b.disk), nil)
 	for _, m := range []replica.Message{replica.CheckTree{Limit: 99}, replica.CheckSums{Class: 2, Range: allLeaves}, replica.CheckSums{Class: 3, Range: allLeaves}} {
-		// A correction would make the answer wait for its batch.
-		if a := b.step(b.address(m))["r"]; len(a) != 1 || a[0].(replica.CheckAnswer).Sums > 0 {
-			b.t.Fatalf("%T had to correct something", m)
+		before := b.held()
+		a := b.do(m).(replica.CheckAnswer)
+		if a.Sums > 0 || len(a.Keys) > 0 || fmt.Sprint(b.held()) != fmt.Sprint(before) {
+			b.t.Fatalf("%T had to correct something: %+v", m, a)
 		}
 	}
 }
@@ -26,8 +28,11 @@ func (b *bench) checkIndexes() {
 // TestRandomRequestsAgainstAModel compares a vnode with a map of values. After each request, the indexes, the large values
 // and the totals of the hints have to match the objects.
 func TestRandomRequestsAgainstAModel(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range uint64(20) {
 		b, rng := newOwner(t), rand.New(rand.NewPCG(seed, 0))
+		if seed < 10 {
+			b.withDenseTrees() // these have no roots that would expose outdated sums
+		}
 		b.config.CacheBytes = 2000
 		model := make(map[string]map[causal.Dot]string)
 		var all causal.Vector
@@ -95,9 +100,9 @@ func (b *bench) checkModel(model map[string]map[causal.Dot]string) {
 	b.equal("entries of the expiry index", len(entries), expiring)
 }
 
-// TestChecksRebuildTheIndexes removes index entries and corrupts one. Afterwards, the disk is as it was.
+// TestChecksRebuildTheIndexes removes index entries and corrupts one, in dense trees. Afterwards, the disk is as it was.
 func TestChecksRebuildTheIndexes(t *testing.T) {
-	b := newOwner(t)
+	b := newOwner(t).withDenseTrees()
 	expiring := set("k", "v")
 	expiring.Write.Expiry = 1
 	b.do(expiring)

@@ -82,17 +82,19 @@ func TestDamagedRecord(t *testing.T) {
 		restore := replica.Restore{Key: k, Object: replicated("k", "restored", first).Object}
 		b.exchanged(covering(foreign(1)), other)
 		b.answers(restore, replica.RestoreAnswer{Whole: true})
+		wrongSums := 0
 		if isValue {
 			b.corrupt(b.valueRecords("k")[0])
 		} else {
 			b.corrupt(diskKey(k))
+			wrongSums = 1 // a corrupt record counts with a hash of its bytes
 			b.refuses(replica.KindCorrupt, replica.List{Type: k.Type, Bucket: k.Bucket})
 		}
 		scanned := b.do(replica.ScanObjects{}).(replica.ScanObjectsAnswer)
 		b.equal("objects for a move", len(scanned.Items), 1)
 		b.equal("cursor", scanned.Last, k)
 		b.noticed(vnode.NoticeDamaged, 1)
-		b.checks(replica.CheckTree{Limit: 9}, replica.CheckAnswer{Corrupt: 1, Checked: 2, Last: k, Done: true})
+		b.checks(replica.CheckTree{Limit: 9}, replica.CheckAnswer{Corrupt: 1, Sums: wrongSums, Checked: 2, Last: k, Done: true})
 		b.equal("bad head", b.do(replica.Heads{Keys: []replica.Key{k}}).(replica.HeadsAnswer).Heads[0].Bad, !isValue)
 		b.equal("bad scanned head", b.do(replica.ScanHeads{}).(replica.ScanHeadsAnswer).Heads[1].Bad, true)
 		b.refuses(replica.KindCorrupt, get("k"), set("k", "v"), replica.Parts{Key: k}, replica.Fetch{Keys: []replica.Key{k}}, replica.ReadObjects{Before: testKey("z")})
@@ -112,12 +114,15 @@ func TestCorruptMetadata(t *testing.T) {
 	b := newOwner(t)
 	first := b.dot(set("k", "v"))
 	b.exchanged(covering(foreign(1)), other)
-	roots := b.do(replica.BeginExchange{}).(replica.StatusAnswer).Roots
+	before := b.do(replica.BeginExchange{}).(replica.StatusAnswer)
 	b.restart()
 	for _, name := range []string{"seen", "actor.3", "closed", "trees"} {
 		b.corrupt(metaKey(name))
 	}
-	b.answers(replica.Status{}, replica.StatusAnswer{Life: b.status().Life, Roots: roots, Closed: b.now.UnixMilli(), Incomplete: true})
+	b.answers(replica.Status{}, replica.StatusAnswer{
+		Life: b.status().Life, Roots: before.Roots, Closed: b.now.UnixMilli(), Incomplete: true,
+		HasKeyLog: true, Keys: before.Keys, Changes: before.Changes,
+	})
 	b.noticed(vnode.NoticeReadFailed, 3)
 	b.equal("same actor", b.dot(set("k", "v")).Actor == first.Actor, false)
 }
@@ -138,9 +143,9 @@ func TestEveryDamageOfALargeValueIsFound(t *testing.T) {
 	b.noticed(vnode.NoticeReadFailed, 4*len(good))
 }
 
-// TestCorruptIndexesFailTheirRequests checks that no answer is computed from a corrupt tree entry.
+// TestCorruptIndexesFailTheirRequests checks that no answer is computed from a corrupt entry of a dense tree.
 func TestCorruptIndexesFailTheirRequests(t *testing.T) {
-	b := newFilled(t)
+	b := newOwner(t).withDenseTrees().filled()
 	entries, _ := b.records(storage.TreeRange(uint32(partition), 3, 0, 4))
 	b.corrupt(entries[0])
 	b.crash()
@@ -152,11 +157,11 @@ func (b *bench) countTreeEntries() int {
 	return len(entries)
 }
 
-// TestFormerOwnerLosesItsIndexes checks that no later step relies on the tree entries that a loss has removed.
+// TestFormerOwnerLosesItsIndexes checks that no later step relies on the entries of dense trees that a loss has removed.
 func TestFormerOwnerLosesItsIndexes(t *testing.T) {
 	// The move ends before the member has rebuilt its trees.
 	loseDuringMove := func(t *testing.T) *bench {
-		b := newOwner(t)
+		b := newOwner(t).withDenseTrees()
 		b.do(set("k", "v"))
 		b.plan(replica.Move{Number: 5, From: self, To: fourth})
 		b.do(replica.Fence{Move: 5})
@@ -176,7 +181,7 @@ func TestFormerOwnerLosesItsIndexes(t *testing.T) {
 		b.equal("tree entries", b.countTreeEntries(), 1)
 	})
 	t.Run("it gets a slot again, with only the records that release 0.4 knows", func(t *testing.T) {
-		b := newFormerOwner(t, "k")
+		b := newOwner(t).withDenseTrees().asFormerOwner("k")
 		b.lose()
 		_, err := b.disk.Get(metaKey("standing"))
 		b.equal("reading the slot status", err, storage.ErrNotFound)
@@ -187,17 +192,18 @@ func TestFormerOwnerLosesItsIndexes(t *testing.T) {
 		b.equal("tree entries", b.countTreeEntries(), 1)
 	})
 	t.Run("a disaster recovery returns its first slot", func(t *testing.T) {
-		b := newFormerOwner(t, "k")
+		b := newOwner(t).withDenseTrees().asFormerOwner("k")
 		b.lose()
 		b.config.Ring = newOwner(t).config.Ring
 		b.crash()
 		b.do(replica.TakeSlot{})
 		b.equal("tree entries", b.countTreeEntries(), 1)
 	})
-	t.Run("the cluster allows sparse trees", func(t *testing.T) {
-		b := newFormerOwner(t, "k")
+	t.Run("its trees become sparse", func(t *testing.T) {
+		b := newOwner(t).withDenseTrees().asFormerOwner("k")
 		b.lose()
-		b.withSparseTrees()
+		b.config.KeepsDenseTrees = false
+		b.restart()
 		b.answers(replica.Leftovers{}, replica.LeftoversAnswer{Any: true, Owned: true})
 		b.equal("trees", b.machine.CheckTrees(b.disk), nil)
 	})

@@ -63,10 +63,10 @@ func TestSoleOwnerThatFindsASharedStrictKeyLostWaitsForAnOperator(t *testing.T) 
 	for _, isSparse := range []bool{false, true} {
 		b := newStrictOwner(t, self)
 		b.shareStrict(replica.Sharing{ID: 1})
-		var check replica.Message = replica.CheckSums{Class: 1, Range: replica.LeafRange{To: 4}}
-		if isSparse {
-			b.withSparseTrees()
-			check = replica.VerifyRecords{}
+		var check replica.Message = replica.VerifyRecords{}
+		if !isSparse {
+			b.withDenseTrees()
+			check = replica.CheckSums{Class: 1, Range: replica.LeafRange{To: 4}}
 		}
 		b.lead(proposal("v"))
 		b.loseSilently(strictKey)
@@ -79,7 +79,8 @@ func TestSoleOwnerThatFindsASharedStrictKeyLostWaitsForAnOperator(t *testing.T) 
 func TestLostRecordLeavesTheCache(t *testing.T) {
 	b := newOwner(t)
 	b.config.CacheBytes = 1 << 20
-	b.withSparseTrees().do(set("k", "v"))
+	b.restart()
+	b.do(set("k", "v"))
 	b.restart()
 	b.shows(get("k"), "[v]")
 	b.tamper(func(changes *storage.Batch) { changes.Delete(diskKey(keyNamed("k"))) })

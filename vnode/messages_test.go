@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,8 +20,10 @@ import (
 var allLeaves = replica.LeafRange{To: 4}
 
 // newFilled returns an owner that has every kind of record.
-func newFilled(t *testing.T) *bench {
-	b := newOwner(t)
+func newFilled(t *testing.T) *bench { return newOwner(t).filled() }
+
+// filled gives an owner every kind of record.
+func (b *bench) filled() *bench {
 	expiring := set("expired", "v")
 	expiring.Write.Expiry = 1
 	for _, m := range []replica.Message{set("k", largeValue), set("gone", ""), expiring, hinted{set("k", "v")}} {
@@ -138,16 +141,35 @@ func TestNoDiskErrorIsSwallowed(t *testing.T) {
 	withSeen := replicated("k", "v", foreign(1))
 	withSeen.Seen = covering(foreign(1))
 	sorted := transferOf(0, replicated("j", "v", foreign(1)), replicated("k", "v", foreign(2)))
+	// A vnode fetches the entries of an empty leaf, but does not use them. So that read may fail.
+	withoutEmptyLeaves := func(t *testing.T) *bench {
+		b := newFilled(t)
+		for _, key := range strings.Fields("l m n o p q r s") {
+			b.do(set(key, "v"))
+		}
+		return b
+	}
 	for _, m := range slices.Concat(readsOfData, writesOf("k", "v"), writesOf("gone", "v"), []replica.Message{increment, sorted, hinted{withSeen}}) {
-		failEachRead(t, newFilled, m)
+		failEachRead(t, withoutEmptyLeaves, m)
 	}
 	for _, m := range []replica.Message{
 		replica.Status{}, replica.HintCount{}, replica.Sums{}, replica.CheckSums{Class: 3, Range: allLeaves}, increment, hinted{set("k", "v")},
 	} {
 		failEachRead(t, func(t *testing.T) *bench { b := newFilled(t); b.crash(); return b }, m)
 	}
-	failEachRead(t, func(t *testing.T) *bench { b := newFilled(t); b.corrupt(diskKey(testKey("k"))); return b }, replica.Restore{Key: testKey("k")})
-	failEachRead(t, newOutsider, replica.Leftovers{})
+	// Only dense trees use the entries that these two requests fetch.
+	failEachRead(t, func(t *testing.T) *bench {
+		b := newOwner(t).withDenseTrees().filled()
+		b.corrupt(diskKey(testKey("k")))
+		return b
+	}, replica.Restore{Key: testKey("k")})
+	failEachRead(t, func(t *testing.T) *bench {
+		b := newOwner(t).withDenseTrees().filled()
+		b.crash()
+		return b
+	}, replica.Sums{})
+	// The conversion to sparse trees fails no request: it is tried again later.
+	failEachRead(t, func(t *testing.T) *bench { return newOutsider(t).withDenseTrees() }, replica.Leftovers{})
 	b := newFilled(t)
 	for n := range 3 {
 		b.equal("Lose", vnode.Lose(new(storage.Batch), &failingRead{b.disk, n}, partition, self, b.config.Installed), errDisk)

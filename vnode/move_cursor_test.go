@@ -16,7 +16,7 @@ func (b *bench) crashWithin(m replica.Message, keep int) {
 	b.crash()
 }
 
-// TestCrashWhileObjectsArrive checks that every object which outlasts a crash has its index entries. Without them, no
+// TestCrashWhileObjectsArrive checks that every object which outlasts a crash has its entry in a dense tree. Without it, no
 // comparison would find it. The move's messages arrive out of order, and there are more objects than fit in a page.
 func TestCrashWhileObjectsArrive(t *testing.T) {
 	message := func(keys string) replica.Message {
@@ -29,7 +29,7 @@ func TestCrashWhileObjectsArrive(t *testing.T) {
 	for _, last := range []string{"abc", "jkl", "tuvwxyz"} {
 		for keep := range 3 {
 			t.Run(fmt.Sprint(last, keep), func(t *testing.T) {
-				b := newOutsider(t).withTables(1)
+				b := newOutsider(t).withDenseTrees().withTables(1)
 				b.config.AnswerEntries = 2
 				b.plan(replica.Move{Number: 5, From: other, To: self})
 				b.do(sentBy{other, replica.BeginMove{Move: 5}})
@@ -48,7 +48,7 @@ func TestCrashWhileObjectsArrive(t *testing.T) {
 
 // Releases up to 0.6 can leave the tables of a move without the rest of their batch.
 func TestObjectsOfAnInterruptedIngestionOfRelease06(t *testing.T) {
-	b := newOutsider(t).arriving()
+	b := newOutsider(t).withDenseTrees().arriving()
 	b.config.AnswerEntries = 2
 	b.do(sentBy{other, transferOf(5, replicated("a", "v", foreign(1)))})
 	table := new(storage.Batch)

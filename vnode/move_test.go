@@ -39,8 +39,9 @@ func (b *bench) servesNoClient() {
 }
 
 // newFormerOwner returns a member whose slot move 5 took away. It still has the key.
-func newFormerOwner(t *testing.T, key string) *bench {
-	b := newOwner(t)
+func newFormerOwner(t *testing.T, key string) *bench { return newOwner(t).asFormerOwner(key) }
+
+func (b *bench) asFormerOwner(key string) *bench {
 	b.do(set(key, largeValue))
 	b.plan(replica.Move{Number: 5, From: self, To: fourth})
 	b.do(replica.Fence{Move: 5})
@@ -143,7 +144,7 @@ func TestLeftoversAreDropped(t *testing.T) {
 		b.refuses(replica.KindAborted, replica.AddSeen{Life: incarnation})
 		b.refuses(replica.KindNotOwner, transferOf(0, replicated("late", "v", foreign(1)))) // of an exchange from before the move
 		b.answers(replica.Leftovers{}, replica.LeftoversAnswer{})
-		b.answers(replica.Status{}, replica.StatusAnswer{Life: b.status().Life})
+		b.answers(replica.Status{}, replica.StatusAnswer{Life: b.status().Life, HasKeyLog: true})
 		b.shows(hinted{get("k")}, "[hint]")
 		b.crash()
 	}

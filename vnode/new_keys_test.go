@@ -72,7 +72,7 @@ func (r *recordScans) Scan(lower, upper []byte, yield func(key, value []byte) bo
 }
 
 func TestABatchWithoutAVersionTableReadsEachKeyOnce(t *testing.T) {
-	b := newOwner(t).withSparseTrees()
+	b := newOwner(t)
 	b.do(set("b", "old"))
 	b.config.CacheBytes = 1 << 20
 	b.restart()

@@ -94,7 +94,7 @@ func TestLargeValuesFillAnAnswer(t *testing.T) {
 	first, second := replicated("k1", largeValue, foreign(1)), replicated("k2", largeValue, foreign(2))
 	b.do(storeBoth(first, second))
 	b.answers(replica.Fetch{Keys: []replica.Key{first.Key, second.Key}}, replica.FetchAnswer{Objects: [][]byte{first.Object}})
-	b.answers(replica.ScanObjects{}, replica.ScanObjectsAnswer{Items: transferOf(0, first).Items, Last: first.Key})
+	b.answers(replica.ScanObjects{}, replica.ScanObjectsAnswer{Items: transferOf(0, first).Items, Last: first.Key, Keys: 2})
 	b.answers(replica.Parts{Key: testKey("k")}, replica.PartsAnswer{Names: []string{"k1"}, Objects: [][]byte{first.Object}})
 	o, _ := causal.DecodeObject(first.Object)
 	b.answers(replica.Heads{Keys: []replica.Key{first.Key, testKey("none")}}, replica.HeadsAnswer{Heads: []replica.Head{{Object: o.Header()}, {}}})

@@ -47,7 +47,19 @@ func TestDeletionStandsInTheTreeAgain(t *testing.T) {
 
 func (b *bench) reap() replica.ReapAnswer {
 	b.t.Helper()
-	return b.do(replica.Reap{Limit: 99}).(replica.ReapAnswer)
+	return b.reapPage(replica.Reap{Limit: 99})
+}
+
+// reapPage sends m. Like a member, it then folds the counters that waited for a comparison with the other owners.
+func (b *bench) reapPage(m replica.Reap) replica.ReapAnswer {
+	b.t.Helper()
+	a := b.do(m).(replica.ReapAnswer)
+	if a.Uncompared != nil {
+		for _, k := range a.Uncompared.Keys {
+			b.do(replica.FoldCounter{Counter: k, UpTo: a.Uncompared.UpTo})
+		}
+	}
+	return a
 }
 
 // TestTombstoneWaitsForEveryOwnerOfItsClass also checks that late copies of the value are rejected once it is gone.

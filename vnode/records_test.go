@@ -24,6 +24,7 @@ const releasedRecords = "testdata/records.txt"
 func writeRecords(t *testing.T) *bench {
 	b := &bench{t: t, disk: simstore.New(), now: time.Unix(1_000_000, 0), owners: []ring.MemberID{self, other}, leaves: 4}
 	b.start(1, true)
+	b.withDenseTrees()
 	// Partition 3 is owned, and partition 5 is on its way here.
 	const arriving = ring.PartitionID(5)
 	slots := make([][]ring.MemberID, 8)

@@ -9,16 +9,17 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// withSparseTrees restarts the bench with sparse Merkle trees.
-func (b *bench) withSparseTrees() *bench {
-	b.config.KeepsDenseTrees = false
-	b.restart()
+// withDenseTrees makes a new bench store the dense Merkle trees of releases up to 0.2, which a vnode
+// uses until it has converted them. Call it before the first request.
+func (b *bench) withDenseTrees() *bench {
+	b.config.KeepsDenseTrees = true
+	b.machine = vnode.NewExecutor(b.config)
 	return b
 }
 
 // TestRecordsOfSparseTrees pins what sparse trees store: the roots, and entries for deletions only.
 func TestRecordsOfSparseTrees(t *testing.T) {
-	b := newOwner(t).withSparseTrees()
+	b := newOwner(t)
 	b.do(replicated("k", "v", foreign(1)))
 	b.do(replicated("gone", "", foreign(2)))
 	b.restart()
@@ -31,7 +32,7 @@ func TestRecordsOfSparseTrees(t *testing.T) {
 
 // TestSparseTreesHaveTheSumsOfDenseOnes holds the trees of upgraded members against those of older ones.
 func TestSparseTreesHaveTheSumsOfDenseOnes(t *testing.T) {
-	dense, sparse := newOwner(t), newOwner(t).withSparseTrees()
+	dense, sparse := newOwner(t).withDenseTrees(), newOwner(t)
 	for _, b := range []*bench{dense, sparse} {
 		b.do(replicated("k", "v", foreign(1)))
 		b.do(replicated("k", largeValue, foreign(2), foreign(1)))
@@ -49,7 +50,7 @@ func TestSparseTreesHaveTheSumsOfDenseOnes(t *testing.T) {
 
 // TestCrashWhileObjectsFillASparseTree checks that the roots count the objects that outlast a crash without their batch.
 func TestCrashWhileObjectsFillASparseTree(t *testing.T) {
-	b := newOutsider(t).withSparseTrees()
+	b := newOutsider(t)
 	b.plan(replica.Move{Number: 5, From: other, To: self})
 	b.do(sentBy{other, replica.BeginMove{Move: 5}})
 	b.do(sentBy{other, transferOf(5, replicated("a", "v", foreign(1)), replicated("b", "v", foreign(2)))})
@@ -67,7 +68,8 @@ func TestLostStrictRecordOfASparseTree(t *testing.T) {
 	for _, isLost := range []bool{true, false} {
 		b := newOwner(t)
 		b.config.BucketTypes["strict"] = replica.BucketType{N: 3, Linearizable: true}
-		b.withSparseTrees().do(replica.Prepare{Key: keyNamed("strict/k"), Ballot: 1 << 20})
+		b.restart()
+		b.do(replica.Prepare{Key: keyNamed("strict/k"), Ballot: 1 << 20})
 		if at := diskKey(keyNamed("strict/k")); isLost {
 			b.tamper(func(changes *storage.Batch) { changes.Delete(at) })
 		} else {

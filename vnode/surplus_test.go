@@ -51,10 +51,10 @@ func TestFormerOwnerGetsASlotAgain(t *testing.T) {
 	}
 }
 
-// TestKeptObjectsAreIndexedInSteps checks that a vnode takes no slot before all its objects are in the Merkle trees.
+// TestKeptObjectsAreIndexedInSteps checks that a vnode takes no slot before all its objects are in its dense Merkle trees.
 func TestKeptObjectsAreIndexedInSteps(t *testing.T) {
 	for _, fetchesMax := range []int{0, 4} {
-		b := newOwner(t)
+		b := newOwner(t).withDenseTrees()
 		for i := range 20 {
 			b.do(set(fmt.Sprint("k", i), "v"))
 		}
@@ -101,5 +101,5 @@ func TestSurplusIsDropped(t *testing.T) {
 		keys, _ := b.records(r.Lower, r.Upper)
 		left += len(keys)
 	}
-	b.equal("records left, which are k and its entry in the tree", left, 2)
+	b.equal("records left, which is only k", left, 1)
 }

@@ -71,7 +71,7 @@ func TestIngestedObjectsAreMerged(t *testing.T) {
 
 // A vnode verifies its records when an object brings a value that it has dropped. That may be in the middle of a table.
 func TestATableContinuesAfterAVerification(t *testing.T) {
-	b := newOwner(t).withSparseTrees()
+	b := newOwner(t)
 	b.do(replicated("k", "old", foreign(1)))
 	b.do(replicated("kept", "v", foreign(3)))
 	b.exchanged(covering(foreign(1)), other)
@@ -88,7 +88,8 @@ func TestALargeTableIsNotInTheKeyLog(t *testing.T) {
 	const leaves = 256
 	b := newOwner(t)
 	b.config.Leaves = leaves
-	b.withSparseTrees().withTables(1)
+	b.restart()
+	b.withTables(1)
 	table := func(name string, keys int) replica.Message {
 		var stores []replica.Store
 		for i := range keys {
@@ -116,7 +117,8 @@ func TestALargeTableIsNotInTheKeyLog(t *testing.T) {
 func TestTheKeyLogGoesOnAfterAFailedTable(t *testing.T) {
 	b := newOwner(t)
 	b.config.Leaves = 8
-	b.withSparseTrees().withTables(1)
+	b.restart()
+	b.withTables(1)
 	b.do(set("b", "old"))
 	b.corrupt(diskKey(testKey("b")))
 	b.refuses(replica.KindCorrupt, transferOf(0, replicated("a", "v", foreign(1)), replicated("b", "v", foreign(2))))

@@ -249,6 +249,6 @@ func TestValuesChangeDuringScan(t *testing.T) {
 		b.do(transferOf(0, newer))
 		b.corrupt(values[0])
 	}})
-	b.equal("answer", answers, []replica.ScanObjectsAnswer{{Items: transferOf(0, newer, siblings, kept).Items, Last: kept.Key, Done: true}})
+	b.equal("answer", answers, []replica.ScanObjectsAnswer{{Items: transferOf(0, newer, siblings, kept).Items, Last: kept.Key, Done: true, Keys: 4}})
 	b.noticed(vnode.NoticeDamaged, 1)
 }

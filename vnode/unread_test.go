@@ -103,8 +103,7 @@ func TestDamagedRecordIsNotConfirmed(t *testing.T) {
 func TestLostRecordIsNotConfirmed(t *testing.T) {
 	b := withVersions(t, 0)
 	b.do(set("k", "v"))
-	b.tamper(func(changes *storage.Batch) { changes.Delete(diskKey(testKey("k"))) })
-	b.do(replica.CheckSums{Class: 3, Range: replica.LeafRange{To: b.leaves}})
+	b.loseWhileRunning(testKey("k"))
 	b.equal("the digest", b.do(confirm("k")).(replica.ReadAnswer).Digest, causal.Object{}.Digest())
 }
 

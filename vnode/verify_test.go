@@ -44,7 +44,7 @@ func TestRequestsFindASilentLoss(t *testing.T) {
 		replica.Parts{Key: keyNamed("k"), Verified: true},
 		replica.Range{Type: "default", Bucket: "b", Verified: true},
 	} {
-		b := newOwner(t).withSparseTrees()
+		b := newOwner(t)
 		b.do(replicated("k", "old", foreign(1)))
 		b.exchanged(covering(foreign(1)), other)
 		b.loseSilently(keyNamed("k"))
@@ -57,7 +57,7 @@ func TestRequestsFindASilentLoss(t *testing.T) {
 // A value that is really deleted costs one scan after a start, and none while the vnode remembers the drop.
 func TestDroppedValueStaysDropped(t *testing.T) {
 	for restarts := range 2 {
-		b := newOwner(t).withSparseTrees()
+		b := newOwner(t)
 		b.do(replicated("k", "old", foreign(1)))
 		b.do(replicated("kept", "v", foreign(3)))
 		b.exchanged(covering(foreign(1)), other)
@@ -74,7 +74,7 @@ func TestDroppedValueStaysDropped(t *testing.T) {
 func TestLongVerificationEndsInTheBackground(t *testing.T) {
 	b := newOwner(t)
 	b.config.AnswerEntries = 1
-	b.withSparseTrees()
+	b.restart()
 	for i := range 40 {
 		b.do(set(fmt.Sprint(i), "v"))
 	}
@@ -87,7 +87,7 @@ func TestLongVerificationEndsInTheBackground(t *testing.T) {
 
 // A disk loses a batch with a record and the roots, but keeps the later batch with the seen vector.
 func TestLostBatchBeforeTheSeenVector(t *testing.T) {
-	b := newOwner(t).withSparseTrees()
+	b := newOwner(t)
 	b.do(replicated("kept", "v", foreign(3)))
 	b.restart()
 	oldRoots, _ := b.disk.Get(metaKey("roots"))
@@ -101,7 +101,7 @@ func TestLostBatchBeforeTheSeenVector(t *testing.T) {
 
 // The removal of tombstones must not make the Merkle tree agree with a loss.
 func TestReapFindsALostRecord(t *testing.T) {
-	b := newOwner(t).withSparseTrees()
+	b := newOwner(t)
 	b.do(replicated("gone", "", foreign(2), foreign(1)))
 	b.loseSilently(keyNamed("gone"))
 	b.refuses(replica.KindAborted, replica.Reap{Limit: 9})
@@ -113,7 +113,8 @@ func TestFoldingWaitsForAComparisonOrTheVerification(t *testing.T) {
 	for _, isCompared := range []bool{false, true} {
 		b := newOwner(t)
 		b.config.BucketTypes["counters"] = replica.BucketType{N: 3, Data: replica.DataType{Kind: crdt.Counter}}
-		b.withSparseTrees().count(b.now.Add(time.Second))
+		b.restart()
+		b.count(b.now.Add(time.Second))
 		b.count(b.now.Add(2 * time.Second))
 		b.now = b.now.Add(3 * window)
 		for _, id := range []ring.MemberID{other, third} {
@@ -141,7 +142,8 @@ func TestFoldingEndsWhereTheComparisonDid(t *testing.T) {
 	b := newOwner(t)
 	b.config.BucketTypes["counters"] = replica.BucketType{N: 3, Data: replica.DataType{Kind: crdt.Counter}}
 	first, second := b.now.Add(time.Second), b.now.Add(2*time.Second)
-	b.withSparseTrees().count(first)
+	b.restart()
+	b.count(first)
 	b.count(second)
 	b.now = b.now.Add(3 * window)
 	b.exchanged(nil, other, third)
@@ -168,7 +170,8 @@ func TestCampaignDoubtsAForgottenKey(t *testing.T) {
 	} {
 		b := newOwner(t)
 		b.config.BucketTypes["strict"] = replica.BucketType{N: 3, Linearizable: true}
-		b.withSparseTrees().do(replica.Accept{Key: k, Object: causal.AppendObject(nil, value)})
+		b.restart()
+		b.do(replica.Accept{Key: k, Object: causal.AppendObject(nil, value)})
 		b.exchanged(forgotten.Context, other)
 		_, isDisputed := b.do(replica.Propose{Write: confirm, Latest: forgotten}).(replica.Disputed)
 		b.equal("another owner's word is disputed", isDisputed, true)
