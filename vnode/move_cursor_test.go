@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode"
 )
 
 // crashWithin crashes the member while it stores a request. Of the engine's batches, the first keep survive.
@@ -51,18 +52,31 @@ func TestObjectsOfAnInterruptedIngestionOfRelease06(t *testing.T) {
 	b := newOutsider(t).withDenseTrees().arriving()
 	b.config.AnswerEntries = 2
 	b.do(sentBy{other, transferOf(5, replicated("a", "v", foreign(1)))})
-	table := new(storage.Batch)
-	for i, key := range []string{"b", "c", "d"} {
-		table.Set(diskKey(testKey(key)), replicated(key, "v", foreign(causal.Actor(2+i))).Object)
-	}
-	if _, err := b.disk.Apply(table); err != nil {
-		t.Fatal(err)
-	}
-	b.disk.Sync()
-	b.crash()
+	b.crashAfterIngesting(replicated("b", "v", foreign(2)), replicated("c", "v", foreign(3)), replicated("d", "v", foreign(4)))
 	b.statusForOther() // loads the vnode
 	entries, _ := b.records(storage.TreeRange(uint32(partition), 3, 0, allLeaves.To))
 	b.equal("entries in the hash tree", len(entries), 4)
+}
+
+// crashAfterIngesting stores the objects without the rest of their batch, and crashes the member.
+func (b *bench) crashAfterIngesting(objects ...replica.Store) {
+	b.tamper(func(table *storage.Batch) {
+		for _, m := range objects {
+			table.Set(diskKey(m.Key), m.Object)
+		}
+	})
+	b.crash()
+}
+
+func TestInterruptedIngestionOfRelease06ReachesRootsAndIndexes(t *testing.T) {
+	b := newOutsider(t).withIndex().arriving()
+	b.do(sentBy{other, transferOf(5, replicated("people/a", `{"city":"Bern"}`, foreign(1)))})
+	b.crashAfterIngesting(replicated("people/b", `{"city":"Bern"}`, foreign(2)))
+	b.statusForOther() // loads the vnode
+	entries, _ := b.records(storage.TermsRange(uint32(partition)))
+	b.equal("index entries", len(entries), 2)
+	b.equal("trees", b.machine.CheckTrees(b.disk), nil)
+	b.noticed(vnode.NoticeReadFailed, 0)
 }
 
 func TestCursorNeverGoesBack(t *testing.T) {

@@ -70,7 +70,7 @@ var indexes = []Plant{
 			Old:  "st.indexes.Change(k, causal.Object{}, o)",
 			New:  "nil",
 		}},
-		Tested: &Tested{Package: "./vnode", Test: "TestCrashWhileIndexedObjectsArrive"},
+		Tested: &Tested{Package: "./vnode", Test: "TestInterruptedIngestionOfRelease06ReachesRootsAndIndexes"},
 	},
 	{
 		Name:    "index-lacks-rewritten-key",

@@ -77,6 +77,6 @@ var trees = []Plant{
 `,
 			New: "",
 		}},
-		Tested: &Tested{Package: "./vnode", Test: "TestCrashWhileObjectsFillASparseTree"},
+		Tested: &Tested{Package: "./vnode", Test: "TestInterruptedIngestionOfRelease06ReachesRootsAndIndexes"},
 	},
 }
