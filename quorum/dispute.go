@@ -104,7 +104,17 @@ func (f *fanout) isOutvoted(v *View, i int) bool {
 // askAboutDispute returns whom to ask about the disputed owner i: first the remaining owners that
 // are up, and then i itself. It returns nothing while it waits for the remaining owners.
 func (f *fanout) askAboutDispute(now time.Time, v *View, i int) (toAsk []int) {
-	isWaiting := false
+	toAsk, isWaiting := f.askRemainingOwners(now, v)
+	if isWaiting {
+		return toAsk
+	}
+	f.order[i].isVerified = true
+	return append(toAsk, i)
+}
+
+// askRemainingOwners returns the owners that are up and were not asked yet. The result isWaiting
+// says whether an owner's answer is still worth waiting for, which it is for at most readAfter.
+func (f *fanout) askRemainingOwners(now time.Time, v *View) (toAsk []int, isWaiting bool) {
 	for j := range f.order {
 		switch a := &f.order[j]; {
 		case a.fallback || !v.isUp(a.id):
@@ -117,11 +127,7 @@ func (f *fanout) askAboutDispute(now time.Time, v *View, i int) (toAsk []int) {
 	if f.verifyAt.IsZero() {
 		f.verifyAt = now.Add(f.readAfter)
 	}
-	if now.Before(f.verifyAt) && (isWaiting || len(toAsk) > 0) {
-		return toAsk
-	}
-	f.order[i].isVerified = true
-	return append(toAsk, i)
+	return toAsk, now.Before(f.verifyAt) && (isWaiting || len(toAsk) > 0)
 }
 
 // lacksVerifiedAnswer reports whether a disputed owner has neither given its verified answer nor

@@ -129,14 +129,22 @@ func asVerified(ask replica.Message) replica.Message {
 	return ask
 }
 
-// tryComplete merges the answers. It finishes the read or sets l.rest, unless an answer is disputed
-// (see dispute.go).
+// tryComplete merges the answers. It finishes the read or sets l.rest, unless it needs the
+// answers of further owners (see dispute.go and counter_latest.go).
 func (l *pageRead) tryComplete(now time.Time, fx *Effects) {
 	var disputed disputes
 	var merged Result
 	merged, l.rest = l.merge(l.answered(), func(all []causal.Known) { disputed.judge(&l.view, &l.fan, all) })
 	if l.rest != nil {
 		return
+	}
+	if merged.Parts.OwnersDiffer {
+		if toAsk, isWaiting := l.fan.askRemainingOwners(now, &l.view); isWaiting {
+			for _, i := range toAsk {
+				l.askMember(now, i, fx)
+			}
+			return
+		}
 	}
 	if len(disputed.open) > 0 {
 		for _, i := range l.fan.askAboutDispute(now, &l.view, disputed.open[0]) {

@@ -36,6 +36,10 @@ type Parts struct {
 	// Removals lists the deleted counter parts in this page that still affect the counter's value (see
 	// crdt.HasRemoval). Only [NewPartsPage] sets it.
 	Removals []Part
+	// Omitted is the subtotal of the increments that a read with replica.Parts.Latest has left out. Such
+	// a read has succeeded only if it is Done. If it has OwnersDiffer, a higher limit may help.
+	Omitted      crdt.Subtotal
+	OwnersDiffer bool
 }
 
 // Counted returns the parts that make up the values of counters, in order: those with a value, and the Removals.
@@ -56,7 +60,7 @@ func newPartsRead(v View, ask replica.Parts) *pageRead { return newPartsReadWith
 // newPartsReadWithSum is like newPartsRead. If the page begins among a counter's increments, sum may
 // be that counter's sum.
 func newPartsReadWithSum(v View, ask replica.Parts, sum Part) *pageRead {
-	return newPage(v, ask, func(answers []replica.Message, findDisputes func([]causal.Known)) (Result, Op) {
+	merge := func(answers []replica.Message, findDisputes func([]causal.Known)) (Result, Op) {
 		folded := foldedIncrements{after: ask.After, sum: sum}
 		var unsettled, removals []Part
 		judge := func(name string, all []causal.Known) Part {
@@ -94,7 +98,11 @@ func newPartsReadWithSum(v View, ask replica.Parts, sum Part) *pageRead {
 		parts.Unsettled = unsettled
 		parts.Removals = removals
 		return Result{Parts: parts, Err: err}, nil
-	})
+	}
+	if ask.Latest {
+		merge = mergeLatest(v.Quorums.R, merge)
+	}
+	return newPage(v, ask, merge)
 }
 
 // sharesIn returns a function that maps a key in the given bucket to the index of its cell within

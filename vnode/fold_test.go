@@ -44,31 +44,49 @@ func (b *bench) count(requestTime time.Time) replica.Message {
 // folded ones, and the context of all of them.
 func (b *bench) counted() (value int64, records int, folded bool, all causal.Vector) {
 	b.t.Helper()
-	a, ok := b.ask(request("read", replica.Parts{Key: replica.Key{Type: "counters", Bucket: "b", Key: string(crdt.AppendObject(nil, "n"))}})).(replica.PartsAnswer)
-	if !ok || !a.Done {
-		b.t.Fatalf("the counter's parts: %+v", a)
-	}
-	var sum crdt.Records
+	a, sum := b.counterParts(replica.Parts{})
 	for i, name := range a.Names {
 		o, err := causal.DecodeObject(a.Objects[i])
 		if err != nil {
 			b.t.Fatal(err)
 		}
 		all = all.Join(o.Context)
-		_, part, err := crdt.CutObject(name)
-		if err == nil {
-			err = sum.Add(part, o.Siblings)
-		}
-		if err != nil {
-			b.t.Fatal(err)
-		}
-		if part == string(crdt.Folded().Append(nil)) {
+		if name == counterPart(crdt.Folded()).Key {
 			folded = true
 		} else {
 			records++
 		}
 	}
+	// A read of the latest increment must give the same, whatever has happened since the vnode cached the subtotal.
+	latest, abridged := b.counterParts(replica.Parts{Latest: true, Limit: 1})
+	if abridged.Subtotal() != sum.Subtotal() || abridged.Value() != sum.Value() || len(latest.Names) > 3 {
+		b.t.Fatalf("the latest increment gives %+v in %d parts, and all give %+v", abridged, len(latest.Names), sum)
+	}
 	return sum.Value(), records, folded, all
+}
+
+// counterParts asks for the parts of the counter, and adds up its exactly-once increments.
+func (b *bench) counterParts(m replica.Parts) (a replica.PartsAnswer, sum crdt.Records) {
+	b.t.Helper()
+	m.Key = counterPart(crdt.Part{})
+	answer := b.ask(request("read", m))
+	a, ok := answer.(replica.PartsAnswer)
+	if !ok || !a.Done {
+		b.t.Fatalf("the counter's parts: %+v", answer)
+	}
+	for i, name := range a.Names {
+		o, err := causal.DecodeObject(a.Objects[i])
+		if err == nil && name != m.Key.Key {
+			err = sum.Add(name[len(m.Key.Key):], o.Siblings)
+		}
+		if err != nil {
+			b.t.Fatal(err)
+		}
+	}
+	if a.Omitted != nil {
+		sum.AddSubtotal(*a.Omitted)
+	}
+	return a, sum
 }
 
 // compared has the other owner compare itself with this vnode. It has seen the given writes, and closed the given time.

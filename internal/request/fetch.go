@@ -44,7 +44,6 @@ func (c *Core) fetch(ctx context.Context, r *ringdv1.FetchRequest) (*ringdv1.Fet
 	defer cancel()
 	p := c.keys.NewPager(of, fields, o)
 	p.Range.After = string(r.Cursor)
-	p.Range.Heads = r.CountOnly
 	if r.Limit > 0 && !r.CountOnly {
 		p.Range.Limit = int(r.Limit)
 	}

@@ -36,7 +36,8 @@ func RecordValue(siblings []causal.Sibling) (int64, error) {
 // incrementRecord is the decoded record of an exactly-once increment. Its list of attempts is empty
 // if the record was deleted by a tombstone without [RemovalMeta].
 type incrementRecord struct {
-	requestTime int64 // in Unix milliseconds
+	name        string // of the part
+	requestTime int64  // in Unix milliseconds
 	attempts    []causal.Dot
 	delta       int64
 	isRemoved   bool
@@ -45,6 +46,7 @@ type incrementRecord struct {
 func (r incrementRecord) amount() incrementTotal { return incrementTotal{1, r.delta} }
 
 func recordOf(part string, siblings []causal.Sibling) (r incrementRecord, err error) {
+	r.name = part
 	r.requestTime = DrawnAt(part).UnixMilli()
 	for _, s := range siblings {
 		if !s.Tombstone {
@@ -190,13 +192,8 @@ func FoldedSum(siblings []causal.Sibling) (FoldedUp, error) {
 // [Records.Again] at the end.
 type Records struct {
 	folded actorShares
-	// removals totals the increments that were removed, but are still included in r.folded.
-	removals incrementTotal
-	// These fields describe the increments that are not yet in r.folded: their total (sum), how many
-	// exist (live), and how many were removed (gone).
-	sum        big.Int
-	live, gone int
-	any        bool
+	rest   Subtotal // of the records beside r.folded
+	any    bool
 }
 
 // Add adds one part of the counter to the total: either an increment's record or the [Folded] sum.
@@ -212,18 +209,27 @@ func (r *Records) Add(part string, siblings []causal.Sibling) error {
 	return err
 }
 
-func (r *Records) add(one incrementRecord) {
-	switch _, isAdded, isRemoved := r.folded.covering(one); {
-	case isAdded && one.isRemoved && !isRemoved:
-		r.removals = r.removals.plus(one.amount())
-	case isAdded, len(one.attempts) == 0:
-	case one.isRemoved:
-		r.gone++
-	default:
-		r.live++
-		r.sum.Add(&r.sum, big.NewInt(one.delta))
-	}
+func (r *Records) add(one incrementRecord) { r.rest.add(r.folded.subtotalOf(one), 1) }
+
+// Subtract undoes Add for the record of an increment.
+func (r *Records) Subtract(part string, siblings []causal.Sibling) error {
+	one, err := recordOf(part, siblings)
+	r.rest.add(r.folded.subtotalOf(one), -1)
+	return err
 }
+
+// Subtotal returns what the records contribute beside the [Folded] sum.
+func (r *Records) Subtotal() Subtotal { return r.rest }
+
+// AddSubtotal adds the records that s stands for. It must have been computed for the same [Folded] sum.
+func (r *Records) AddSubtotal(s Subtotal) {
+	r.any = r.any || s != Subtotal{}
+	r.rest.add(s, 1)
+}
+
+// FoldedUpTo returns the request time of the latest increment in the [Folded] sum, in Unix
+// milliseconds. The contribution of a later record does not depend on the sum.
+func (r *Records) FoldedUpTo() int64 { return r.folded.upTo() }
 
 // fold merges the [Folded] sum of old increments, stored in siblings, into r.folded, and reports
 // whether r.folded has changed.
@@ -251,7 +257,7 @@ func (r *Records) counted() (a incrementTotal) {
 	for _, s := range r.folded {
 		a = a.plus(s.added.minus(s.removed.incrementTotal))
 	}
-	return a.minus(r.removals)
+	return a.minus(r.rest.removals)
 }
 
 // Empty reports whether nothing was added, or only increments that are known to be removed.
@@ -259,12 +265,14 @@ func (r *Records) Empty() bool {
 	if !r.any {
 		return true
 	}
-	hadIncrements := len(r.folded)+r.gone > 0
-	return hadIncrements && r.live == 0 && r.counted() == incrementTotal{}
+	hadIncrements := len(r.folded) > 0 || r.rest.gone > 0
+	return hadIncrements && r.rest.live == 0 && r.counted() == incrementTotal{}
 }
 
 // Total returns the sum. Like the total of a counter, it may be out of the range of an int64.
-func (r *Records) Total() *big.Int { return new(big.Int).Add(big.NewInt(r.counted().sum), &r.sum) }
+func (r *Records) Total() *big.Int {
+	return new(big.Int).Add(big.NewInt(r.counted().sum), r.rest.sum())
+}
 
 // Value returns the sum as an int64. The caller must make sure that it fits: see Total.
 func (r *Records) Value() int64 { return r.Total().Int64() }

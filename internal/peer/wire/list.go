@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 )
 
 func checkList(m replica.List) error { return checkLimit(m.Limit) }
@@ -89,6 +90,7 @@ func packParts(m replica.Parts) (*peerpb.Parts, error) {
 		Limit:    uint32(m.Limit),
 		Heads:    m.Heads,
 		Verified: m.Verified,
+		Latest:   m.Latest,
 	}, nil
 }
 
@@ -100,11 +102,18 @@ func unpackParts(m *peerpb.Parts) (replica.Parts, error) {
 		Limit:    int(m.GetLimit()),
 		Heads:    m.GetHeads(),
 		Verified: m.GetVerified(),
+		Latest:   m.GetLatest(),
 	}, err
 }
 
+// subtotalBytes bounds the field with a crdt.Subtotal.
+const subtotalBytes = 80
+
 func sizeOfPartsAnswer(m replica.PartsAnswer) int {
 	n := entryBytes*len(m.Seen) + cellVectorsBytes(m.Imported)
+	if m.Omitted != nil {
+		n += subtotalBytes
+	}
 	for i := range m.Names {
 		n += 2*fieldBytes + len(m.Names[i]) + len(m.Objects[i])
 	}
@@ -123,6 +132,9 @@ func packPartsAnswer(m replica.PartsAnswer) (*peerpb.PartsAnswer, error) {
 	for i, name := range m.Names {
 		out.Names[i] = []byte(name)
 	}
+	if m.Omitted != nil {
+		out.Omitted = m.Omitted.Append(nil)
+	}
 	return out, err
 }
 
@@ -137,6 +149,13 @@ func unpackPartsAnswer(a *peerpb.PartsAnswer) (replica.PartsAnswer, error) {
 			return out, fmt.Errorf("%w: invalid PartsAnswer message: its names are out of order", ErrMalformed)
 		}
 		out.Names = append(out.Names, string(name))
+	}
+	if encoded := a.GetOmitted(); len(encoded) > 0 {
+		omitted, err := crdt.DecodeSubtotal(encoded)
+		if err != nil {
+			return out, fmt.Errorf("%w: invalid PartsAnswer message: %w", ErrMalformed, err)
+		}
+		out.Omitted = &omitted
 	}
 	var err error
 	out.Seen, err = unpackVector(a.GetSeen())

@@ -43,32 +43,40 @@ func (ks *KeyAccessor) NewPager(of checks.DataObject, fields []crdt.Field, o rep
 func (p *CRDTPager) Pages(ctx context.Context) iter.Seq2[quorum.Parts, error] {
 	return ordered.PartPages(p.Range, func(ask replica.Parts) (quorum.Parts, error) {
 		ask.Limit = p.Range.Limit
-		page, err := p.keys.member.Parts(ctx, ask, p.options)
-		p.now = p.keys.check.ExpiredByAfterRead(p.now)
-		page.Parts = slices.DeleteFunc(page.Parts, func(part quorum.Part) bool {
-			return !p.of.BucketType.Shown(part.Object, p.now).Live()
-		})
-		return page, err
+		return p.readPage(ctx, ask)
 	})
+}
+
+func (p *CRDTPager) readPage(ctx context.Context, ask replica.Parts) (quorum.Parts, error) {
+	page, err := p.keys.member.Parts(ctx, ask, p.options)
+	p.now = p.keys.check.ExpiredByAfterRead(p.now)
+	page.Parts = slices.DeleteFunc(page.Parts, func(part quorum.Part) bool {
+		return !p.of.BucketType.Shown(part.Object, p.now).Live()
+	})
+	return page, err
 }
 
 // Count returns the number of entries in the CRDT, or only in its next page if onePage is set. A
 // counter is one entry, however many records it has.
 func (p *CRDTPager) Count(ctx context.Context, onePage bool) (*ringdv1.FetchResponse, error) {
+	if p.of.BucketType.Data.Kind == crdt.Counter {
+		counter, err := p.Counter(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return &ringdv1.FetchResponse{Count: uint64(len(counter.Entries))}, nil
+	}
 	out := new(ringdv1.FetchResponse)
-	isCounter := p.of.BucketType.Data.Kind == crdt.Counter
+	p.Range.Heads = true
 	for page, err := range p.Pages(ctx) {
 		if err != nil {
 			return nil, err
 		}
 		out.Count += uint64(len(page.Parts))
-		if onePage && !isCounter && !page.Done {
+		if onePage && !page.Done {
 			out.Cursor = []byte(page.Through)
 			break
 		}
-	}
-	if isCounter {
-		out.Count = min(out.Count, 1)
 	}
 	return out, nil
 }
@@ -100,7 +108,7 @@ func (p *CRDTPager) Page(ctx context.Context) (*ringdv1.FetchResponse, error) {
 	return out, nil
 }
 
-// Counter reads all parts of a counter and returns their sum as one entry.
+// Counter reads a counter and returns its value as one entry.
 func (p *CRDTPager) Counter(ctx context.Context) (*ringdv1.FetchResponse, error) {
 	read, err := p.ReadCounter(ctx)
 	if err != nil {
@@ -119,10 +127,10 @@ func (p *CRDTPager) Counter(ctx context.Context) (*ringdv1.FetchResponse, error)
 	return &ringdv1.FetchResponse{Entries: []*ringdv1.Entry{e}}, nil
 }
 
-// ReadCounter reads all parts of a counter.
+// ReadCounter reads a counter.
 func (p *CRDTPager) ReadCounter(ctx context.Context) (read *quorum.CounterRead, err error) {
 	read = new(quorum.CounterRead)
-	for step := quorum.ReadFirstPage; step != quorum.CounterComplete; {
+	for step := quorum.ReadLatest; step != quorum.CounterComplete; {
 		if step, err = p.counterStep(ctx, read, step); err != nil {
 			return nil, err
 		}
@@ -130,12 +138,19 @@ func (p *CRDTPager) ReadCounter(ctx context.Context) (read *quorum.CounterRead, 
 	return read, nil
 }
 
-// counterStep performs one step of reading a counter: it reads either the sum of its folded
-// (compacted) increments or all of its parts. It returns the next step.
+// counterStep performs one step of reading a counter: it reads its latest increments, the sum of
+// its folded (compacted) increments, or all of its parts. It returns the next step.
 func (p *CRDTPager) counterStep(
 	ctx context.Context, read *quorum.CounterRead, step quorum.CounterStep,
 ) (quorum.CounterStep, error) {
-	if step == quorum.ReadFolded {
+	switch step {
+	case quorum.ReadLatest:
+		page, err := p.readPage(ctx, read.Latest(p.Range.Key))
+		if err != nil {
+			return 0, err
+		}
+		return read.AddLatest(page)
+	case quorum.ReadFolded:
 		found, err := p.keys.member.Get(ctx, replica.Get{Key: p.of.Part(crdt.Folded()), Options: p.options})
 		if err != nil {
 			return 0, err

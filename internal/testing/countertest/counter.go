@@ -27,7 +27,8 @@ func Increment(n int) crdt.Part {
 // in order: "s456" is the sum and the increments 4, 5 and 6. A final "r" is the tombstone of a seventh.
 func Answer(t testing.TB, held string, ask replica.Parts) replica.PartsAnswer {
 	answer := replica.PartsAnswer{Seen: seen, Done: true}
-	for _, record := range held {
+	var omitted crdt.Records
+	for i, record := range held {
 		part, o := crdt.Folded(), sum(t)
 		if record == 'r' {
 			part, o = Increment(7), removal(t, 7)
@@ -39,7 +40,17 @@ func Answer(t testing.TB, held string, ask replica.Parts) replica.PartsAnswer {
 		if name <= ask.After || !strings.HasPrefix(name, ask.Key.Key) {
 			continue
 		}
-		if len(answer.Names) == ask.Limit {
+		isOmitted := ask.Latest && record != 's' && i < len(held)-ask.Limit
+		if isOmitted || record == 's' {
+			if err := omitted.Add(string(part.Append(nil)), o.Siblings); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if isOmitted {
+			answer.Omitted = new(omitted.Subtotal())
+			continue
+		}
+		if !ask.Latest && len(answer.Names) == ask.Limit {
 			answer.Done = false
 			break
 		}

@@ -110,7 +110,7 @@ var coreRows = []row{
 		folder: "replica/crdt/...", pure: true, std: pureBans,
 		why:     "crdt is data types as pure values over causality, and knows neither placement nor storage",
 		within:  []string{"replica/crdt/...", "replica/causal/...", "internal/base/sortkey"},
-		outside: []string{hyperloglog},
+		outside: []string{hyperloglog, xxhash},
 	},
 	{
 		folder: "replica", pure: true, std: pureBans,

@@ -166,14 +166,26 @@ func (w *world) readCounter(i int) {
 // read.
 const recordsPerPage = 40
 
-// sumUp reads a counter, page by page.
+// latestDivisor makes reads ask for fewer of a counter's latest increments, so that owners often send
+// subtotals, and often differ in them.
+const latestDivisor = 24
+
+// pagedReadsEvery selects the runs in which members always read all pages of a counter, as they do while
+// an owner runs release 0.8.
+const pagedReadsEvery = 3
+
+// sumUp reads a counter.
 func (m *member) sumUp(i int, done func(sum int64, err error)) {
 	timeout := opTimeout
 	if m.w.healed {
 		timeout = time.Minute // small answers take many rounds
 	}
 	r := &counterRead{m: m, key: counterKey(i), deadline: m.w.now.Add(timeout), done: done}
-	r.do(quorum.ReadFirstPage, nil)
+	first := quorum.ReadLatest
+	if m.w.config.Seed%pagedReadsEvery == 0 {
+		first = quorum.ReadFirstPage
+	}
+	r.do(first, nil)
 }
 
 // counterRead drives one quorum.CounterRead.
@@ -205,6 +217,15 @@ func (r *counterRead) do(step quorum.CounterStep, err error) {
 			plain, err = crdt.SumOf(r.read.Plain.Object.Siblings)
 		}
 		r.done(r.read.Records.Value()+plain.Value(), err)
+	case step == quorum.ReadLatest:
+		ask := r.read.Latest(r.key)
+		ask.Limit /= latestDivisor
+		launch(quorum.NewPartsPage(v, ask), func(found quorum.Result) {
+			if found.Parts.Omitted != (crdt.Subtotal{}) {
+				r.m.reach("counter read with a subtotal")
+			}
+			r.do(r.read.AddLatest(found.Parts))
+		})
 	case step == quorum.ReadFolded:
 		r.m.reach("counter read in several pages")
 		k := r.key

@@ -56,32 +56,46 @@ func Of(k replica.Key) replica.Key {
 // SumKey returns the key under which k's counter stores the sum of its old exactly-once increments (see fold.go).
 func SumKey(k replica.Key) replica.Key {
 	folded := Of(k)
-	folded.Key += string(crdt.Folded().Append(nil))
+	folded.Key += sumName
 	return folded
 }
+
+// sumName is the name of that sum within its counter.
+var sumName = string(crdt.Folded().Append(nil))
 
 // incrementSummary summarizes those exactly-once increments of a counter that still have their own records.
 type incrementSummary struct {
 	increments int
 	// units is an upper bound for the sum of the increments' absolute values, in units of 2^unitBits.
 	units uint64
+	// records adds the increments up, beside the sum that has the digest sumDigest. That may no longer
+	// be the stored sum: see Rebase.
+	records   crdt.Records
+	sumDigest uint64
 }
 
 // unitBits is large enough that incrementSummary.units stays far below 2^64, even if a counter has
 // the most increments allowed (once_records_max) and each has the largest amount (crdt.DeltaMax).
 const unitBits = 20
 
-// with returns c with the increment o added. If isAdded is false, it takes o out instead.
-func (c incrementSummary) with(o causal.Object, isAdded bool) (incrementSummary, error) {
+// with returns c with the increment o added, which has the given name within its counter. If isAdded
+// is false, it takes o out instead.
+func (c incrementSummary) with(name string, o causal.Object, isAdded bool) (incrementSummary, error) {
 	delta, err := crdt.RecordAmount(o.Siblings)
 	if err != nil {
 		return c, err
 	}
 	units := new(big.Int).Rsh(absolute(delta), unitBits).Uint64() + 1
 	if isAdded {
-		return incrementSummary{c.increments + 1, c.units + units}, nil
+		c.increments++
+		c.units += units
+		err = c.records.Add(name, o.Siblings)
+	} else {
+		c.increments--
+		c.units -= units
+		err = c.records.Subtract(name, o.Siblings)
 	}
-	return incrementSummary{c.increments - 1, c.units - units}, nil
+	return c, err
 }
 
 // summary returns the summary of the counter that k is a part of. If none is cached, it reads all increments.
@@ -90,10 +104,10 @@ func (cs *Counters) summary(k replica.Key) (incrementSummary, error) {
 	if c, ok := cs.summaries[name]; ok {
 		return c, nil
 	}
-	var c incrementSummary
-	if err := cs.scanIncrements(name, func(_ string, o causal.Object) (bool, error) {
+	c := incrementSummary{sumDigest: causal.Object{}.Digest()}
+	if err := cs.scanIncrements(name, func(part string, o causal.Object) (bool, error) {
 		var err error
-		c, err = c.with(o, true)
+		c, err = c.with(part, o, true)
 		return true, err
 	}); err != nil {
 		return incrementSummary{}, err
@@ -129,12 +143,13 @@ func (cs *Counters) Update(k replica.Key, before, after causal.Object, was, is b
 	if !ok {
 		return
 	}
+	part := k.Key[len(name.Key):]
 	var err error
 	if was {
-		c, err = c.with(before, false)
+		c, err = c.with(part, before, false)
 	}
 	if is && err == nil {
-		c, err = c.with(after, true)
+		c, err = c.with(part, after, true)
 	}
 	cs.summaries[name] = c
 	if err != nil {
@@ -156,6 +171,11 @@ func (cs *Counters) scanIncrements(
 	counter replica.Key, yield func(name string, o causal.Object) (bool, error),
 ) error {
 	lower, upper := cs.incrementsRange(counter)
+	return cs.scanRange(lower, upper, yield)
+}
+
+// scanRange is like scanIncrements, for a range of storage keys.
+func (cs *Counters) scanRange(lower, upper []byte, yield func(name string, o causal.Object) (bool, error)) error {
 	var bad error
 	err := records.ScanObjects(cs.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
 		_, name, err := crdt.CutObject(k.Key)
@@ -258,7 +278,7 @@ func (cs *Counters) foldedSum(k replica.Key) (*crdt.Records, error) {
 		return nil, err
 	}
 	sum := new(crdt.Records)
-	return sum, sum.Add(string(crdt.Folded().Append(nil)), o.Siblings)
+	return sum, sum.Add(sumName, o.Siblings)
 }
 
 // sumOfIncrements adds up the exactly-once increments of k's counter, including old ones that

@@ -161,9 +161,22 @@ type ScannedObject struct {
 func (b *Batch) Collect(
 	lower, upper []byte, limit int, withValues bool,
 ) (objects []ScannedObject, isAll bool, err error) {
+	return b.collect(b.Scan, lower, upper, limit, withValues)
+}
+
+// CollectLast is like Collect with values, but returns the last page of the range.
+func (b *Batch) CollectLast(lower, upper []byte, limit int) (objects []ScannedObject, isAll bool, err error) {
+	objects, isAll, err = b.collect(b.ScanReverse, lower, upper, limit, true)
+	slices.Reverse(objects)
+	return objects, isAll, err
+}
+
+func (b *Batch) collect(
+	scan ScanFunc, lower, upper []byte, limit int, withValues bool,
+) (objects []ScannedObject, isAll bool, err error) {
 	size, isAll := 0, true
 	b.Expect(limit, b.BytesMax)
-	err = ScanObjects(b.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
+	err = ScanObjects(scan, lower, upper, func(k replica.Key, encoded []byte) bool {
 		if len(objects) == limit || size > b.BytesMax {
 			isAll = false
 			return false
