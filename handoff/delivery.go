@@ -19,7 +19,7 @@ type Delivery struct {
 	sender      Sender
 	progress    Progress
 
-	incarnation uint64 // changes if the owner restarts or loses data (replica.StatusAnswer.Life)
+	incarnation uint64 // changes if the owner restarts or loses data
 	// The field own covers writes that this member coordinated as a fallback before the first hint was
 	// read. Once all hints are delivered, the owner has merged all of them.
 	own      causal.Vector
@@ -63,7 +63,7 @@ func (d *Delivery) Step(now time.Time, e replica.Event) Effects {
 					d.fail(answerError(m), fx)
 					return
 				}
-				d.incarnation = a.Life
+				d.incarnation = a.Incarnation
 				d.page(fx)
 			})
 		return fx
@@ -100,11 +100,11 @@ func (d *Delivery) advance(now time.Time, fx *Effects) {
 func (d *Delivery) page(fx *Effects) {
 	d.reading = true
 	ask := replica.Hints{
-		Slot:    d.slot,
-		Life:    d.incarnation,
-		Started: d.started,
-		After:   d.after,
-		Limit:   d.sender.sending.batchMax(),
+		Slot:        d.slot,
+		Incarnation: d.incarnation,
+		Started:     d.started,
+		After:       d.after,
+		Limit:       d.sender.sending.batchMax(),
 	}
 	d.calls.send(fx, replica.Send{
 		To:       d.self,
@@ -133,7 +133,7 @@ func (d *Delivery) page(fx *Effects) {
 
 // drop removes hints that the owner has stored durably.
 func (d *Delivery) drop(_ time.Time, items []replica.Item, fx *Effects) {
-	m := replica.DropHints{Slot: d.slot, Life: d.incarnation}
+	m := replica.DropHints{Slot: d.slot, Incarnation: d.incarnation}
 	for _, item := range items {
 		m.Keys = append(m.Keys, item.Key)
 		m.Versions = append(m.Versions, d.versions[item.Key])
@@ -161,7 +161,7 @@ func (d *Delivery) adopt(fx *Effects) {
 		d.finished = true
 		return
 	}
-	m := replica.AddSeen{From: d.self, Life: d.incarnation, Seen: d.own}
+	m := replica.AddSeen{From: d.self, Incarnation: d.incarnation, Seen: d.own}
 	d.calls.send(fx, replica.Send{To: d.owner, Message: m}, func(_ time.Time, m replica.Message, fx *Effects) {
 		if _, ok := m.(replica.AddSeenAnswer); !ok {
 			d.fail(answerError(m), fx)

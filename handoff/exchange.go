@@ -125,7 +125,7 @@ type antiEntropySide struct {
 	captured    bool          // true once the vnode has begun the session and its status is recorded below
 	seen        causal.Vector // the vnode's durable seen vector when the session began
 	imported    replica.Imports
-	incarnation uint64 // the vnode's replica.StatusAnswer.Life when the session began
+	incarnation uint64 // the vnode's replica.StatusAnswer.Incarnation when the session began
 	incomplete  bool   // the vnode lacks data
 	closed      int64  // the vnode's cutoff time for exactly-once requests (replica.StatusAnswer.Closed)
 	hasKeyLog   bool
@@ -282,7 +282,7 @@ func (x *Exchange) capture(i int, fx *Effects) {
 		}
 		s := &x.sides[i]
 		s.seen = a.Seen
-		s.incarnation = a.Life
+		s.incarnation = a.Incarnation
 		s.incomplete = a.Incomplete
 		s.closed = a.Closed
 		s.captured = true
@@ -415,7 +415,7 @@ func (x *Exchange) confirm(fx *Effects) {
 	for i := range x.sides {
 		x.ask(i, replica.Status{}, fx, func(m replica.Message) bool {
 			a, ok := m.(replica.StatusAnswer)
-			if ok && a.Life != x.sides[i].incarnation {
+			if ok && a.Incarnation != x.sides[i].incarnation {
 				x.fail(replica.Errorf(replica.KindAborted, "member %v lost data or restarted during the session",
 					x.sides[i].id), fx)
 			}
@@ -443,12 +443,12 @@ func (x *Exchange) adopt(fx *Effects) {
 		to, from := &x.sides[i], &x.sides[1-i]
 		slot := max(x.config.SelfSlot, x.config.PeerSlot)
 		m := replica.AddSeen{
-			From:     from.id,
-			Life:     to.incarnation,
-			Seen:     x.config.classes().SeenAt(slot, from.seen),
-			Imported: x.config.classes().ImportsAt(slot, from.imported),
-			Complete: !from.incomplete,
-			Closed:   from.closed,
+			From:        from.id,
+			Incarnation: to.incarnation,
+			Seen:        x.config.classes().SeenAt(slot, from.seen),
+			Imported:    x.config.classes().ImportsAt(slot, from.imported),
+			Complete:    !from.incomplete,
+			Closed:      from.closed,
 		}
 		x.ask(i, m, fx, func(m replica.Message) bool {
 			_, ok := m.(replica.AddSeenAnswer)

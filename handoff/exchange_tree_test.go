@@ -58,8 +58,8 @@ func TestExchangeTellsEachSideOfTheOther(t *testing.T) {
 	c := newCluster(t)
 	seen := func(n uint64) causal.Vector { return causal.Vector{{Actor: replica.NewActor(1<<20, 3), Counter: n}} }
 	status := map[string]replica.StatusAnswer{
-		"A": {Life: 1, Closed: 10, Seen: seen(1).With(causal.Dot{Actor: replica.NewActor(1<<20, 2), Counter: 1})},
-		"C": {Life: 2, Closed: 20, Seen: seen(2), Incomplete: true},
+		"A": {Incarnation: 1, Closed: 10, Seen: seen(1).With(causal.Dot{Actor: replica.NewActor(1<<20, 2), Counter: 1})},
+		"C": {Incarnation: 2, Closed: 20, Seen: seen(2), Incomplete: true},
 	}
 	told := make(map[string]replica.AddSeen)
 	c.intercept = func(to *host, m replica.Message) replica.Message {
@@ -73,8 +73,8 @@ func TestExchangeTellsEachSideOfTheOther(t *testing.T) {
 		clear(told)
 		c.agree(pair[:1], pair[1:])
 		wantSame(t, "told", told, map[string]replica.AddSeen{
-			"A": {From: c.host("C").id, Life: 1, Closed: 20, Seen: seen(2)},
-			"C": {From: c.host("A").id, Life: 2, Closed: 10, Seen: seen(1), Complete: true},
+			"A": {From: c.host("C").id, Incarnation: 1, Closed: 20, Seen: seen(2)},
+			"C": {From: c.host("A").id, Incarnation: 2, Closed: 10, Seen: seen(1), Complete: true},
 		})
 	}
 }

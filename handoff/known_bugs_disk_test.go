@@ -228,7 +228,7 @@ func TestAmnesiaOfAReplicaThatDidNotCoordinate(t *testing.T) {
 }
 
 // Two owners are compared, and one of them loses its data in the meantime. At the end, it is told that it has
-// what the other had seen. It refuses that, because the comparison was with its earlier life.
+// what the other had seen. It refuses that, because the comparison was with its earlier incarnation.
 func TestAmnesiaDuringAnExchange(t *testing.T) {
 	for _, lose := range []func(*host){(*host).wipe, (*host).crash} {
 		c := newCluster(t)

@@ -237,7 +237,7 @@ func TestSumsAreThoseOfTheData(t *testing.T) {
 
 // A process saves its sums at a clean stop. Later ones change data. One of them crashes, and the last stops
 // cleanly without having loaded the sums. The saved sums are then out of date, and must not be used.
-func TestSumsOfAnEarlierLifeAreNotTakenUp(t *testing.T) {
+func TestSumsOfAnEarlierIncarnationAreNotTakenUp(t *testing.T) {
 	c := newCluster(t)
 	a := c.host("A")
 	c.put("A", "k", "v", nil)

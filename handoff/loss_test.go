@@ -89,8 +89,8 @@ func TestDeliveredHintsAreNoExchange(t *testing.T) {
 	c.host("A").wipe()
 	c.host("B").wipe()
 	c.agree("A", "B")
-	incarnation := c.kept("A", replica.Status{}).(replica.StatusAnswer).Life
-	delivered := replica.AddSeen{From: c.host("C").id, Life: incarnation}
+	incarnation := c.kept("A", replica.Status{}).(replica.StatusAnswer).Incarnation
+	delivered := replica.AddSeen{From: c.host("C").id, Incarnation: incarnation}
 	if a, ok := c.host("A").ask(c.host("C"), false, delivered).(replica.AddSeenAnswer); !ok {
 		t.Fatalf("it answers %+v", a)
 	}

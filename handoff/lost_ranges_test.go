@@ -151,7 +151,7 @@ func TestOwnerWithADoubtfulAnswerGivesUpNoSuspect(t *testing.T) {
 		head  replica.Head
 		after replica.StatusAnswer
 	}{
-		"it has restarted":         {after: replica.StatusAnswer{Life: 1}},
+		"it has restarted":         {after: replica.StatusAnswer{Incarnation: 1}},
 		"it has become incomplete": {after: replica.StatusAnswer{Incomplete: true}},
 		"its record is corrupt":    {head: replica.Head{Bad: true}},
 	} {

@@ -41,7 +41,7 @@ const (
 func (s MoveStage) Next() MoveStage { return s + 1 }
 
 // Request returns the message to send in stage s, or false if s is not a single request. The last
-// argument is the new owner's incarnation (replica.StatusAnswer.Life) during the last anti-entropy
+// argument is the new owner's incarnation during the last anti-entropy
 // session. The new owner refuses to complete the move if it has lost data or restarted since.
 func (s MoveStage) Request(m replica.Move, incarnation uint64) (replica.Send, bool) {
 	switch s {
@@ -50,7 +50,7 @@ func (s MoveStage) Request(m replica.Move, incarnation uint64) (replica.Send, bo
 	case MoveFencing:
 		return replica.Send{To: m.From, Message: replica.Fence{Move: m.Number}}, true
 	case MoveCompleting:
-		return replica.Send{To: m.To, Message: replica.CompleteMove{Move: m.Number, Life: incarnation}}, true
+		return replica.Send{To: m.To, Message: replica.CompleteMove{Move: m.Number, Incarnation: incarnation}}, true
 	}
 	return replica.Send{}, false
 }

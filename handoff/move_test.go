@@ -249,7 +249,7 @@ func TestMoveOfAnotherNumber(t *testing.T) {
 	if err := c.move(old); err != nil {
 		t.Fatal(err)
 	}
-	incarnation := c.captured("F", "A").Life
+	incarnation := c.captured("F", "A").Incarnation
 	c.endMove(old, true)
 	m := c.beginMove(2, "A", "F", false)
 	if _, ok := c.answers("A", "k0001"); !ok {
@@ -262,15 +262,15 @@ func TestMoveOfAnotherNumber(t *testing.T) {
 		t.Errorf("F can't know that it never owned the slot, but it kept only\n%s", got)
 	}
 	now := c.captured("F", "A")
-	if now.Life == incarnation || len(now.Seen) > 0 {
-		t.Errorf("F goes on in life %x, having seen %v", now.Life, now.Seen)
+	if now.Incarnation == incarnation || len(now.Seen) > 0 {
+		t.Errorf("F goes on in incarnation %x, having seen %v", now.Incarnation, now.Seen)
 	}
 	for _, msg := range []replica.Message{
 		replica.BeginMove{Move: 1},
 		replica.Transfer{Move: 1},
-		replica.CompleteMove{Move: 1, Life: now.Life},
-		replica.CompleteMove{Move: 2, Life: incarnation},
-		replica.AddSeen{From: c.host("A").id, Life: incarnation},
+		replica.CompleteMove{Move: 1, Incarnation: now.Incarnation},
+		replica.CompleteMove{Move: 2, Incarnation: incarnation},
+		replica.AddSeen{From: c.host("A").id, Incarnation: incarnation},
 	} {
 		if _, ok := c.host("F").ask(c.host("A"), false, msg).(replica.Failure); !ok {
 			t.Errorf("F takes %+v", msg)

@@ -4,7 +4,7 @@ package handoff
 // valid while the new owner loses no data and the old owner's objects don't change. The zero value
 // proves nothing.
 type Receipt struct {
-	incarnation uint64 // changes if the new owner restarts or loses data (replica.StatusAnswer.Life)
+	incarnation uint64 // changes if the new owner restarts or loses data
 	sum         uint64 // the XOR of the old owner's Merkle tree roots
 }
 

@@ -99,7 +99,7 @@ func (c *SuspectCheck) findSources(fx *Effects) {
 	for _, id := range c.config.Reachable {
 		c.ask(id, replica.Status{}, 0, fx, func(m replica.Message, _ *Effects) {
 			if a, ok := m.(replica.StatusAnswer); ok {
-				c.sources[id] = &consultedOwner{incarnation: a.Life, isComplete: !a.Incomplete}
+				c.sources[id] = &consultedOwner{incarnation: a.Incarnation, isComplete: !a.Incomplete}
 			}
 		})
 	}
@@ -141,7 +141,7 @@ func (c *SuspectCheck) askHeads(id ring.MemberID, s *consultedOwner, fx *Effects
 		s.heads, _ = m.(replica.HeadsAnswer)
 		c.ask(id, replica.Status{}, 0, fx, func(m replica.Message, _ *Effects) {
 			a, ok := m.(replica.StatusAnswer)
-			isUnchanged := ok && a.Life == s.incarnation && !a.Incomplete
+			isUnchanged := ok && a.Incarnation == s.incarnation && !a.Incomplete
 			if !isUnchanged || len(s.heads.Heads) != len(c.page.Keys) {
 				delete(c.sources, id)
 			}

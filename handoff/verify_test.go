@@ -74,7 +74,7 @@ func TestVerifyAcceptsTombstonesThatAllHaveSeen(t *testing.T) {
 	c.wantVerified(c.verifyConfig(), 1, 1)
 	seen := c.context("C", "k")
 	for _, name := range []string{"A", "B", "C"} {
-		c.kept(name, replica.AddSeen{Life: c.kept(name, replica.Status{}).(replica.StatusAnswer).Life, Seen: seen})
+		c.kept(name, replica.AddSeen{Incarnation: c.kept(name, replica.Status{}).(replica.StatusAnswer).Incarnation, Seen: seen})
 	}
 	if seen.Equal(c.context("B", "k")) {
 		t.Fatal("the contexts are equal, so the test shows nothing")

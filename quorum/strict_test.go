@@ -61,7 +61,7 @@ func TestLeaderWritesInOneRoundTrip(t *testing.T) {
 }
 
 func TestCampaignWaitsForTheOwnPromise(t *testing.T) {
-	d, campaign := strictPut(t, strictView("a", "")), replica.Campaign{Ballot: 16, Life: 3}
+	d, campaign := strictPut(t, strictView("a", "")), replica.Campaign{Ballot: 16, Incarnation: 3}
 	d.answer("a", campaign)
 	d.answer("b", replica.Promise{Object: proposedAt(9).Object})
 	d.answer("c", replica.Promise{Object: proposedAt(8).Object})
@@ -320,7 +320,7 @@ func TestSecondOwnerDecidesAFailedMatch(t *testing.T) {
 // offering returns a write whose vnode has answered with an offer of the state 17.
 func offering(t *testing.T, down string) *driver {
 	d, offer := strictPut(t, strictView("a", down)), proposedAt(17)
-	offer.Offer = replica.Campaign{Ballot: 16, Life: 3}
+	offer.Offer = replica.Campaign{Ballot: 16, Incarnation: 3}
 	d.answer("a", offer)
 	d.answer("a", replica.Committed{})
 	wantSame(t, "unanswered messages", len(d.open), 1)

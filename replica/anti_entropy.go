@@ -27,11 +27,10 @@ type StatusAnswer struct {
 	// Seen is the vnode's seen vector: it has durably merged every write that this version vector
 	// covers.
 	Seen causal.Vector
-	// Life identifies the vnode's incarnation. It is a random number, generated when the vnode starts
-	// and when it loses data. The results of an anti-entropy session are valid only within one
-	// incarnation.
-	Life  uint64
-	Roots []Root
+	// Incarnation is a random number, generated when the vnode starts and when it loses data. The
+	// results of an anti-entropy session are valid only within one incarnation.
+	Incarnation uint64
+	Roots       []Root
 	// Incomplete says that the vnode lost data and has not got all of it back yet.
 	Incomplete bool
 	// Closed is a cutoff time in Unix milliseconds. The vnode rejects any exactly-once request whose id
@@ -185,10 +184,10 @@ type TransferAnswer struct {
 // fallback, and whose hints have all been delivered.
 type AddSeen struct {
 	From ring.MemberID
-	// Life is the incarnation (StatusAnswer.Life) that the receiver reported for this session. The
+	// Incarnation is the one that the receiver reported for this session, in its StatusAnswer. The
 	// receiver refuses the message if it has restarted or lost data since.
-	Life uint64
-	Seen causal.Vector
+	Incarnation uint64
+	Seen        causal.Vector
 	// Complete is true if the peer in the session was not missing any data. Only such sessions count
 	// toward the receiver's recovery from data loss.
 	Complete bool

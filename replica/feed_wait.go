@@ -21,9 +21,9 @@ type FeedMark struct {
 const AnyPartition ring.PartitionID = math.MaxUint32
 
 // FeedStamp is a position in the sequence of change notifications (FeedMark) that one member
-// produces. Life is a random id of the member's process, and Serial counts that process's
+// produces. Incarnation is a random id of the member's process, and Serial counts that process's
 // notifications.
-type FeedStamp struct{ Life, Serial uint64 }
+type FeedStamp struct{ Incarnation, Serial uint64 }
 
 // Bounds of an AwaitChanges and its answer.
 const (

@@ -8,12 +8,12 @@ import "github.com/ringd/ringd/replica/causal"
 // their keys, beginning after a cursor.
 type Hints struct {
 	Slot int
-	// Life is the owner's current StatusAnswer.Life, which changes when its vnode restarts or loses
+	// Incarnation is the owner's current StatusAnswer.Incarnation, which changes when its vnode restarts or loses
 	// data.
-	Life    uint64
-	Started bool
-	After   Key
-	Limit   int
+	Incarnation uint64
+	Started     bool
+	After       Key
+	Limit       int
 }
 
 // HintsAnswer has up to Limit hints, and fewer if they are large.
@@ -22,7 +22,7 @@ type HintsAnswer struct {
 	Done  bool // there are no more hints
 	// Own covers writes that this vnode coordinated as a fallback. Once all current hints are
 	// delivered, the owner has all of these writes, provided that it has not restarted or lost data
-	// since it reported Hints.Life.
+	// since it reported Hints.Incarnation.
 	Own causal.Vector
 }
 
@@ -32,14 +32,14 @@ type Hint struct {
 	Version uint64 // the object's hash (causal.Object.Digest)
 }
 
-// DropHints removes hints that the owner of the replica slot has durably stored. The field Life is
-// the owner's StatusAnswer.Life during the delivery. A hint whose version has changed is kept,
+// DropHints removes hints that the owner of the replica slot has durably stored. The field Incarnation is
+// the owner's StatusAnswer.Incarnation during the delivery. A hint whose version has changed is kept,
 // because a newer write was merged into it in the meantime.
 type DropHints struct {
-	Slot     int
-	Life     uint64
-	Keys     []Key
-	Versions []uint64
+	Slot        int
+	Incarnation uint64
+	Keys        []Key
+	Versions    []uint64
 }
 
 // DropHintsAnswer says that the removal is durable.

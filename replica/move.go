@@ -62,9 +62,9 @@ type BeginMoveAnswer struct {
 // may own the slot.
 type CompleteMove struct {
 	Move uint64
-	// Life is the incarnation (StatusAnswer.Life) that the vnode reported in its last anti-entropy
+	// Incarnation is the StatusAnswer.Incarnation that the vnode reported in its last anti-entropy
 	// session with the old owner. The vnode refuses the message if it has restarted or lost data since.
-	Life uint64
+	Incarnation uint64
 }
 
 // CompleteMoveAnswer says that the vnode has durably recorded the completion.

@@ -33,10 +33,10 @@ type Position struct {
 // many answers. The zero value means that no pass is in progress.
 type Pass struct {
 	// Began is when the pass started, in Unix milliseconds. Goal covers the writes that the owner had
-	// merged at that time, and Life is its StatusAnswer.Life, which reveals a later restart.
-	Began int64
-	Goal  causal.Vector
-	Life  uint64
+	// merged at that time, and Incarnation reveals a later restart of the owner.
+	Began       int64
+	Goal        causal.Vector
+	Incarnation uint64
 	// Scans is true if the pass scans the owner's objects instead of reading its change log. Bucket and
 	// Key then name the last object scanned, and are initially empty.
 	Scans       bool
@@ -58,7 +58,7 @@ const positionVersion = 1
 // AppendPosition appends the encoding of p. Readers store it, so later releases have to decode it.
 //
 //	version (1B) | Owner (16B)
-//	varints: At | Until | Last.Actor | Last.Counter | Pass.Began | Pass.Life | Pass.Scans (0 or 1)
+//	varints: At | Until | Last.Actor | Last.Counter | Pass.Began | Pass.Incarnation | Pass.Scans (0 or 1)
 //	each after its length as a varint: Told | Pass.Goal | Pass.Bucket | Pass.Key
 func AppendPosition(dst []byte, p Position) []byte {
 	scans := uint64(0)
@@ -67,7 +67,7 @@ func AppendPosition(dst []byte, p Position) []byte {
 	}
 	dst = append(append(dst, positionVersion), p.Owner[:]...)
 	for _, n := range [...]uint64{
-		uint64(p.At), uint64(p.Until), uint64(p.Last.Actor), p.Last.Counter, uint64(p.Pass.Began), p.Pass.Life, scans,
+		uint64(p.At), uint64(p.Until), uint64(p.Last.Actor), p.Last.Counter, uint64(p.Pass.Began), p.Pass.Incarnation, scans,
 	} {
 		dst = binary.AppendUvarint(dst, n)
 	}
@@ -112,7 +112,7 @@ func DecodePosition(src []byte) (Position, error) {
 	p.Until = int64(number(millisMax))
 	p.Last = causal.Dot{Actor: causal.Actor(number(math.MaxUint64)), Counter: number(math.MaxInt64)}
 	p.Pass.Began = int64(number(millisMax))
-	p.Pass.Life = number(math.MaxUint64)
+	p.Pass.Incarnation = number(math.MaxUint64)
 	p.Pass.Scans = number(1) == 1
 	told, toldErr := causal.DecodeVector(part())
 	goal, goalErr := causal.DecodeVector(part())

@@ -14,7 +14,7 @@ import (
 var somePosition = replica.Position{
 	Told: causal.Vector{}.With(causal.Dot{Actor: 1, Counter: 2}), At: 3, Until: 4, Owner: ring.MemberID{0: 0xaa, 15: 0xbb},
 	Last: causal.Dot{Actor: 5, Counter: 300},
-	Pass: replica.Pass{Began: 6, Goal: causal.Vector{}.With(causal.Dot{Actor: 7, Counter: 8}), Life: 9, Scans: true, Bucket: "b", Key: "key"},
+	Pass: replica.Pass{Began: 6, Goal: causal.Vector{}.With(causal.Dot{Actor: 7, Counter: 8}), Incarnation: 9, Scans: true, Bucket: "b", Key: "key"},
 }
 
 // Readers have stored such positions, so these bytes never change.

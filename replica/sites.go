@@ -10,10 +10,9 @@ import (
 // site, the source, to an owner at another site, the reader. internal/feature/site/DESIGN.md explains them.
 //
 // The fields named Known are version vectors that cover all writes that a vnode has merged, both
-// local ones and those imported from other sites. The fields named Life identify a vnode's
-// incarnation, which ends when the vnode restarts or loses data. A request with a nonzero Life is
-// refused with KindAborted if that incarnation has ended. A zero Key as the bound of a range means
-// no bound.
+// local ones and those imported from other sites. A vnode's incarnation ends when the vnode
+// restarts or loses data. A request with a nonzero Incarnation is refused with KindAborted if that
+// incarnation has ended. A zero Key as the bound of a range means no bound.
 
 // ExportLog asks an owner at the sending site for the objects that its change log lists after the
 // given position.
@@ -30,9 +29,9 @@ type ExportLog struct {
 // ExportRange asks an owner at the sending site for the objects in [From, To) that differ from
 // those at the receiving site.
 type ExportRange struct {
-	Cell     Cell
-	Life     uint64
-	From, To Key
+	Cell        Cell
+	Incarnation uint64
+	From, To    Key
 	// Theirs lists the receiving site's keys in the range, as returned by ListCell.
 	Theirs   []Entry
 	BytesMax int
@@ -41,10 +40,10 @@ type ExportRange struct {
 // ExportAnswer is a page of durable objects. An item has no object if the source has no record of its key.
 type ExportAnswer struct {
 	Items []Item
-	// Known covers the writes that the sending vnode had merged when it read the items. Life is the
-	// vnode's incarnation (StatusAnswer.Life) at that time.
-	Known CellVectors
-	Life  uint64
+	// Known covers the writes that the sending vnode had merged when it read the items. Incarnation
+	// is the vnode's at that time.
+	Known       CellVectors
+	Incarnation uint64
 	// Done is true if the page reaches the end of the log or range. Otherwise the next ExportLog
 	// resumes after the field Last, and the next ExportRange at the field Next.
 	Done bool
@@ -60,10 +59,10 @@ type ExportAnswer struct {
 // ListCell asks an owner for up to Limit keys of a [Cell] (a subset of the keys, chosen by hash),
 // starting at the key in the field From.
 type ListCell struct {
-	Cell  Cell
-	Life  uint64
-	From  Key
-	Limit int
+	Cell        Cell
+	Incarnation uint64
+	From        Key
+	Limit       int
 	// ValuesOnly leaves out tombstones, which sites forget at different times. Only a verification sets it.
 	ValuesOnly bool
 	// Unless is the ListCellAnswer.Digest of the same page at the other site, or 0. If the digests
@@ -78,40 +77,39 @@ type ListCellAnswer struct {
 	Digest  uint64
 	Entries []Entry
 	Next    Key
-	// Known covers the writes that the vnode has merged, and Life is the vnode's incarnation, as in
-	// ExportAnswer. Both are set if ListCell.Unless was 0.
-	Known CellVectors
-	Life  uint64
+	// Known and Incarnation are as in ExportAnswer. Both are set if ListCell.Unless was 0.
+	Known       CellVectors
+	Incarnation uint64
 }
 
 // Import asks an owner to merge a page of objects from another site. The answer is a TransferAnswer.
 type Import struct {
-	Cell Cell
-	Life uint64
-	// The fields Items, Known and SourceLife are copied from a single ExportAnswer.
-	Items      []Item
-	Known      CellVectors
-	SourceLife uint64
+	Cell        Cell
+	Incarnation uint64
+	// The fields Items, Known and SourceIncarnation are copied from a single ExportAnswer.
+	Items             []Item
+	Known             CellVectors
+	SourceIncarnation uint64
 }
 
 // AdoptGoal tells an owner at the receiving site to record that it has merged every write covered
-// by the field Goal. If the field Life is 0, the message only queries the owner's state.
+// by the field Goal. If the field Incarnation is 0, the message only queries the owner's state.
 type AdoptGoal struct {
-	Cell Cell
-	Life uint64
-	Goal CellVectors
+	Cell        Cell
+	Incarnation uint64
+	Goal        CellVectors
 	// Compared records when full comparisons with other sites ended. The owner merges it into
 	// Imported.Compared.
 	Compared causal.Vector
 }
 
 // AdoptGoalAnswer reports the receiving owner's state for a [Cell]: the writes that it has durably
-// merged, its incarnation (StatusAnswer.Life), and when its full comparisons with other sites ended
+// merged, its incarnation, and when its full comparisons with other sites ended
 // (Imported.Compared).
 type AdoptGoalAnswer struct {
-	Known    CellVectors
-	Life     uint64
-	Compared causal.Vector
+	Known       CellVectors
+	Incarnation uint64
+	Compared    causal.Vector
 }
 
 func (ExportLog) message()       {}

@@ -35,8 +35,8 @@ type Disputed struct{}
 // Campaign says that the vnode does not lead the key, and has promised Ballot to itself. The
 // coordinator has to get the same promise from a majority, and to propose again.
 type Campaign struct {
-	Ballot causal.Ballot
-	Life   uint64 // changes when the vnode restarts or loses data
+	Ballot      causal.Ballot
+	Incarnation uint64 // changes when the vnode restarts or loses data
 }
 
 // Proposed carries the state that the other owners have to accept. The other fields are the outcome

@@ -90,10 +90,10 @@ func TestRepeatedVerdictSparesALaterWrite(t *testing.T) {
 // A handoff has delivered the suspect's write again. It must not count as merged once the suspect is removed.
 func TestRemovedSuspectIsNotTakenForDeleted(t *testing.T) {
 	b := newOwnerWithSuspects(t)
-	life := b.status().Life
+	incarnation := b.status().Incarnation
 	b.do(replicated("k", "old", foreign(1)))
 	b.do(outdatedK)
-	b.refuses(replica.KindAborted, replica.AddSeen{From: other, Life: life, Seen: covering(foreign(1))})
+	b.refuses(replica.KindAborted, replica.AddSeen{From: other, Incarnation: incarnation, Seen: covering(foreign(1))})
 }
 
 // Empty trees would let anti-entropy pass on the seen vector without the surviving objects.

@@ -44,16 +44,16 @@ func (p *partition) status() error {
 	}
 	p.strict.withdrawOffers()
 	p.answerAfterAll(replica.StatusAnswer{
-		Seen:       p.history.Seen(),
-		Life:       p.ownership.incarnation,
-		Roots:      roots,
-		Incomplete: p.ownership.isIncomplete,
-		Closed:     max(0, p.history.ClosedUpTo().UnixMilli()),
-		Imported:   p.history.Imported(),
-		HasKeyLog:  p.trees.IsSparse(),
-		Keys:       p.trees.KeysByClass(),
-		Changes:    p.trees.Changes(),
-		Cursor:     p.trees.Cursor(),
+		Seen:        p.history.Seen(),
+		Incarnation: p.ownership.incarnation,
+		Roots:       roots,
+		Incomplete:  p.ownership.isIncomplete,
+		Closed:      max(0, p.history.ClosedUpTo().UnixMilli()),
+		Imported:    p.history.Imported(),
+		HasKeyLog:   p.trees.IsSparse(),
+		Keys:        p.trees.KeysByClass(),
+		Changes:     p.trees.Changes(),
+		Cursor:      p.trees.Cursor(),
 	})
 	return nil
 }
@@ -94,7 +94,7 @@ func (p *partition) endExchange(from ring.MemberID) error {
 // hints were delivered.
 func (p *partition) addSeen(m replica.AddSeen) error {
 	p.history.CheckDots(m.Seen)
-	if m.Life != p.ownership.incarnation {
+	if m.Incarnation != p.ownership.incarnation {
 		return replica.Errorf(replica.KindAborted,
 			"partition %d lost data or restarted since the anti-entropy session or hinted handoff began", p.id)
 	}
@@ -116,7 +116,7 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 	}
 	p.history.RecordPeer(m.From, history.PeerReport{
 		Seen: m.Seen, Imported: m.Imported, ClosedUpTo: closed, IsComplete: m.Complete,
-		ComparedAt: p.view.Now, Life: p.ownership.incarnation, OwnersChanged: p.view.Ring.OwnersChanged(p.id),
+		ComparedAt: p.view.Now, Incarnation: p.ownership.incarnation, OwnersChanged: p.view.Ring.OwnersChanged(p.id),
 	})
 	p.trees.SaveCursor(replica.ScanCursor{})
 	p.ownership.recordSource(m.From, m.Complete)

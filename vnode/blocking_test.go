@@ -64,7 +64,7 @@ func messagesForOwner(b *bench) []replica.Message {
 		replica.Import{Cell: sharedCell, Items: items},
 		replica.Revert{Cell: sharedCell, Items: items},
 		replica.AdoptGoal{Cell: sharedCell},
-		replica.AddSeen{Life: everyLife},
+		replica.AddSeen{Incarnation: everyIncarnation},
 		replica.ChangedKeys{Class: 3},
 		replica.ScanVersions{Class: 3},
 		replica.VerifyRecords{},
@@ -88,8 +88,8 @@ func messagesForOwner(b *bench) []replica.Message {
 	})
 }
 
-// everyLife is the only random number of the executor in sendOnBlockingDisk.
-const everyLife = 77
+// everyIncarnation is the only random number of the executor in sendOnBlockingDisk.
+const everyIncarnation = 77
 
 // TestNoMessageMakesTheExecutorWait sends every kind of message to an executor whose store has nothing in memory. Each read of a
 // file blocks until the executor has answered another request.
@@ -122,7 +122,7 @@ func everyMessage(t *testing.T, fill func(*bench)) map[*bench][]replica.Message 
 		newOutsider(t).arriving(): {
 			sentBy{other, replica.BeginMove{Move: 5}},
 			sentBy{other, transferOf(5, everyKind()...)},
-			sentBy{other, replica.CompleteMove{Move: 5, Life: everyLife}},
+			sentBy{other, replica.CompleteMove{Move: 5, Incarnation: everyIncarnation}},
 		},
 	}
 	isSent := make(map[string]bool)
@@ -217,7 +217,7 @@ func (b *bench) sendOnBlockingDisk(t *testing.T, files vfs.FS, env replica.Envel
 	config.Executors = 1
 	config.CacheBytes = 1 << 20
 	config.Vnode = b.config
-	config.Vnode.Random = func() uint64 { return everyLife }
+	config.Vnode.Random = func() uint64 { return everyIncarnation }
 	pool, err := executor.Open(config, store)
 	noError(t, err)
 	defer pool.Close()

@@ -114,7 +114,7 @@ func (c replicationCell) scan(from, to replica.Key, take func(records.StoredObje
 // listCell answers with a page of the keys in m.Cell, a unit of cross-site replication. Each key
 // comes with a hash of its siblings' dots.
 func (p *partition) listCell(m replica.ListCell) error {
-	c, err := p.openCell(m.Cell, m.Life)
+	c, err := p.openCell(m.Cell, m.Incarnation)
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (p *partition) listCell(m replica.ListCell) error {
 	case answer.Digest:
 		answer = replica.ListCellAnswer{Digest: answer.Digest}
 	case 0:
-		answer.Known, answer.Life = c.known(), p.ownership.incarnation
+		answer.Known, answer.Incarnation = c.known(), p.ownership.incarnation
 	}
 	p.answerAfterAll(answer)
 	return nil

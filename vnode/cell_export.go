@@ -44,7 +44,7 @@ func (p *partition) exportLog(m replica.ExportLog) error {
 // exportRange answers another site with the objects between m.From and m.To that differ from the
 // versions which that site has listed in m.Theirs.
 func (p *partition) exportRange(m replica.ExportRange) error {
-	c, err := p.openCell(m.Cell, m.Life)
+	c, err := p.openCell(m.Cell, m.Incarnation)
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (c replicationCell) export(objects []records.StoredObject, answer replica.E
 		answer.Items = append(answer.Items, replica.Item{Key: s.Key, Object: encoded})
 	}
 	answer.Known = c.known()
-	answer.Life = c.p.ownership.incarnation
+	answer.Incarnation = c.p.ownership.incarnation
 	answer.DiskFull = c.p.view.RefusesWrites
 	c.p.answerAfterAll(answer)
 	return nil

@@ -16,7 +16,7 @@ import (
 // they are: they would also cover the earlier writes of the same actors, which may not have arrived
 // yet. The method adopt updates them later.
 func (p *partition) importPage(m replica.Import) error {
-	c, err := p.openCell(m.Cell, m.Life)
+	c, err := p.openCell(m.Cell, m.Incarnation)
 	if err != nil {
 		return err
 	}
@@ -173,14 +173,14 @@ func (c replicationCell) checkVectors(vectors replica.CellVectors) error {
 // keys. It records that, for those keys only, the vnode has now merged all writes that the version
 // vectors in m.Goal cover.
 func (p *partition) adopt(m replica.AdoptGoal) error {
-	c, err := p.openCell(m.Cell, m.Life)
+	c, err := p.openCell(m.Cell, m.Incarnation)
 	if err != nil {
 		return err
 	}
 	if err := c.checkVectors(m.Goal); err != nil {
 		return err
 	}
-	if m.Life != 0 {
+	if m.Incarnation != 0 {
 		for _, goal := range m.Goal {
 			p.history.CheckDots(goal)
 		}
@@ -192,7 +192,7 @@ func (p *partition) adopt(m replica.AdoptGoal) error {
 		})
 	}
 	compared := p.history.Imported().Of(c.Type).Compared.Part(c.part, c.parts).Common()
-	p.answerAfterAll(replica.AdoptGoalAnswer{Known: c.known(), Life: p.ownership.incarnation, Compared: compared})
+	p.answerAfterAll(replica.AdoptGoalAnswer{Known: c.known(), Incarnation: p.ownership.incarnation, Compared: compared})
 	return nil
 }
 

@@ -31,7 +31,7 @@ func newFeedOwner(t *testing.T) *bench {
 	return b
 }
 
-// newSecondFeedOwner returns a bench like newFeedOwner's, with other actors and lives.
+// newSecondFeedOwner returns a bench like newFeedOwner's, with other actors and incarnations.
 func newSecondFeedOwner(t *testing.T) *bench {
 	b := newFeedOwner(t)
 	b.actors = 500

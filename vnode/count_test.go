@@ -108,11 +108,11 @@ func TestCounterGoesOnAfterItWasRemoved(t *testing.T) {
 	for incarnation := range 5 {
 		for range 200 {
 			if !b.increment(crdt.DeltaMax, false) {
-				t.Fatalf("an increment is refused at %v, in life %d", b.total(), incarnation)
+				t.Fatalf("an increment is refused at %v, in incarnation %d", b.total(), incarnation)
 			}
 		}
 		if got := b.total(); got.Cmp(big.NewInt(200*crdt.DeltaMax)) != 0 {
-			t.Fatalf("it is at %v, want %d, in life %d", got, int64(200*crdt.DeltaMax), incarnation)
+			t.Fatalf("it is at %v, want %d, in incarnation %d", got, int64(200*crdt.DeltaMax), incarnation)
 		}
 		k := counterPart(crdt.Part{})
 		read := b.ask(request("read", replica.Read{Key: k, Full: true})).(replica.ReadAnswer)

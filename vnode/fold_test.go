@@ -98,7 +98,7 @@ func (b *bench) compared(seen causal.Vector, closed time.Time) {
 		return r
 	}
 	captured := b.ask(from(replica.BeginExchange{})).(replica.StatusAnswer)
-	if a, ok := b.ask(from(replica.AddSeen{From: other, Life: captured.Life, Seen: seen, Complete: true, Closed: closed.UnixMilli()})).(replica.AddSeenAnswer); !ok {
+	if a, ok := b.ask(from(replica.AddSeen{From: other, Incarnation: captured.Incarnation, Seen: seen, Complete: true, Closed: closed.UnixMilli()})).(replica.AddSeenAnswer); !ok {
 		b.t.Fatalf("the comparison counts for nothing: %+v", a)
 	}
 	b.ask(from(replica.EndExchange{}))

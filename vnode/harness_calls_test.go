@@ -175,7 +175,7 @@ func (b *bench) shows(m replica.Message, want string) {
 func (b *bench) exchanged(seen causal.Vector, with ...ring.MemberID) {
 	b.t.Helper()
 	for _, id := range with {
-		b.do(replica.AddSeen{From: id, Life: b.status().Life, Seen: seen, Complete: true, Closed: b.now.Add(-window).UnixMilli()})
+		b.do(replica.AddSeen{From: id, Incarnation: b.status().Incarnation, Seen: seen, Complete: true, Closed: b.now.Add(-window).UnixMilli()})
 	}
 }
 

@@ -13,12 +13,12 @@ import (
 
 func (b *bench) hints(slot int, incarnation uint64) replica.HintsAnswer {
 	b.t.Helper()
-	return b.do(hinted{replica.Hints{Slot: slot, Life: incarnation}}).(replica.HintsAnswer)
+	return b.do(hinted{replica.Hints{Slot: slot, Incarnation: incarnation}}).(replica.HintsAnswer)
 }
 
 // delivered drops hints that an owner took in the given incarnation, and returns how many were dropped.
 func (b *bench) delivered(slot int, incarnation uint64, hints ...replica.Hint) int {
-	m := replica.DropHints{Slot: slot, Life: incarnation}
+	m := replica.DropHints{Slot: slot, Incarnation: incarnation}
 	for _, h := range hints {
 		m.Keys, m.Versions = append(m.Keys, h.Item.Key), append(m.Versions, h.Version)
 	}
@@ -126,8 +126,8 @@ func TestFallbackReplacesAnEarlierAttemptIfAsked(t *testing.T) {
 	b.shows(hinted{get("k")}, "[v]")
 }
 
-// TestFallbackClaimsOnlyWhatThisLifeGot checks which of its writes a fallback tells an owner to add to its seen.
-func TestFallbackClaimsOnlyWhatThisLifeGot(t *testing.T) {
+// TestFallbackClaimsOnlyWhatThisIncarnationGot checks which of its writes a fallback tells an owner to add to its seen.
+func TestFallbackClaimsOnlyWhatThisIncarnationGot(t *testing.T) {
 	b := newOutsider(t)
 	b.do(hinted{set("a", "v")})
 	all := covering(b.dot(hinted{set("b", "v")}))
@@ -135,11 +135,11 @@ func TestFallbackClaimsOnlyWhatThisLifeGot(t *testing.T) {
 	listed := b.hints(1, 7)
 	b.equal("before any delivery", listed.Own, all)
 	b.delivered(1, 7, listed.Hints[0])
-	b.equal("the same life", b.hints(1, 7).Own, all)
-	b.equal("another life", b.hints(1, 8).Own, "[]")
+	b.equal("the same incarnation", b.hints(1, 7).Own, all)
+	b.equal("another incarnation", b.hints(1, 8).Own, "[]")
 	b.equal("another slot", b.hints(0, 8).Own, all)
 	b.delivered(1, 8, listed.Hints[1])
-	b.equal("two lives took a part each", append(b.hints(1, 7).Own, b.hints(1, 8).Own...), "[]")
+	b.equal("two incarnations took a part each", append(b.hints(1, 7).Own, b.hints(1, 8).Own...), "[]")
 	b.restart()
 	b.equal("after a restart", b.hints(1, 8).Own, "[]")
 	first := b.dot(hinted{set("c", "v")})

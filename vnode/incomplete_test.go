@@ -29,9 +29,9 @@ func TestOperatorAcceptsNoLossOfACopy(t *testing.T) {
 	b := newOutsider(t)
 	b.addType("all", replica.CopyClass(3))
 	b.install()
-	life := b.do(sentBy{other, replica.BeginExchange{}}).(replica.StatusAnswer).Life
+	incarnation := b.do(sentBy{other, replica.BeginExchange{}}).(replica.StatusAnswer).Incarnation
 	for _, incomplete := range []ring.MemberID{other, third, fourth} {
-		b.do(sentBy{incomplete, replica.AddSeen{From: incomplete, Life: life, Closed: 1}})
+		b.do(sentBy{incomplete, replica.AddSeen{From: incomplete, Incarnation: incarnation, Closed: 1}})
 	}
 	b.answers(replica.AcceptLoss{}, replica.LossAnswer{Loss: replica.LossMending})
 }
@@ -61,7 +61,7 @@ func TestRemovedSuspectLeavesNoTraceInTheTrees(t *testing.T) {
 
 func TestSeenVectorForgetsARemovedSuspect(t *testing.T) {
 	b := newOwnerWithSuspects(t)
-	b.do(replica.AddSeen{From: other, Life: b.status().Life, Seen: covering(foreign(1))})
+	b.do(replica.AddSeen{From: other, Incarnation: b.status().Incarnation, Seen: covering(foreign(1))})
 	b.do(outdatedK)
 	b.equal("the write counts as merged", b.status().Seen.Covers(foreign(1)), false)
 }

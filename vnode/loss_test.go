@@ -37,10 +37,10 @@ func TestIncompleteVnode(t *testing.T) {
 		gone := b.dot(set("deleted", ""))
 		b.exchanged(covering(gone), other, other, fourth)
 		b.equal("closed time", b.status().Closed, b.now.Add(-window).UnixMilli())
-		b.do(replica.AddSeen{From: third, Life: b.status().Life}) // hints, no exchange
+		b.do(replica.AddSeen{From: third, Incarnation: b.status().Incarnation}) // hints, no exchange
 		b.answers(replica.AcceptLoss{}, replica.LossAnswer{Loss: replica.LossMending})
 		for _, incomplete := range []ring.MemberID{other, third} {
-			b.do(replica.AddSeen{From: incomplete, Life: b.status().Life, Seen: covering(gone), Closed: 1})
+			b.do(replica.AddSeen{From: incomplete, Incarnation: b.status().Incarnation, Seen: covering(gone), Closed: 1})
 		}
 		b.equal("closed time", b.status().Closed, b.now.Add(-window).UnixMilli())
 		b.answers(replica.LossStatus{}, replica.LossAnswer{Loss: replica.LossStuck})
@@ -78,7 +78,7 @@ func TestDamagedRecord(t *testing.T) {
 		b.config.CacheBytes = 1 << 20
 		b.crash()
 		b.do(set("j", "v"))
-		first, incarnation := b.dot(set("k", largeValue)), b.status().Life
+		first, incarnation := b.dot(set("k", largeValue)), b.status().Incarnation
 		restore := replica.Restore{Key: k, Object: replicated("k", "restored", first).Object}
 		b.exchanged(covering(foreign(1)), other)
 		b.answers(restore, replica.RestoreAnswer{Whole: true})
@@ -100,7 +100,7 @@ func TestDamagedRecord(t *testing.T) {
 		b.refuses(replica.KindCorrupt, get("k"), set("k", "v"), replica.Parts{Key: k}, replica.Fetch{Keys: []replica.Key{k}}, replica.ReadObjects{Before: testKey("z")})
 		b.shows(get("j"), "[v]")
 		b.answers(restore, replica.RestoreAnswer{})
-		b.refuses(replica.KindAborted, replica.AddSeen{Life: incarnation})
+		b.refuses(replica.KindAborted, replica.AddSeen{Incarnation: incarnation})
 		b.checkIndexes()
 		b.crash()
 		b.equal("seen", b.status().Seen, "[]")
@@ -120,7 +120,7 @@ func TestCorruptMetadata(t *testing.T) {
 		b.corrupt(metaKey(name))
 	}
 	b.answers(replica.Status{}, replica.StatusAnswer{
-		Life: b.status().Life, Roots: before.Roots, Closed: b.now.UnixMilli(), Incomplete: true,
+		Incarnation: b.status().Incarnation, Roots: before.Roots, Closed: b.now.UnixMilli(), Incomplete: true,
 		HasKeyLog: true, Keys: before.Keys, Changes: before.Changes,
 	})
 	b.noticed(vnode.NoticeReadFailed, 3)

@@ -221,7 +221,7 @@ func TestRollbackIsNoticedInEveryMessage(t *testing.T) {
 			ahead.Counter += 2 // the first part of a write may take a dot
 			known, own := set("k", "v"), set("k", "v")
 			known.Known, own.Write.Context.Own = replicated("k", "v", ahead).Object, covering(ahead)
-			messages := append(writesOf("k", "v", ahead), known, replica.AddSeen{Life: b.status().Life, Seen: covering(ahead)})
+			messages := append(writesOf("k", "v", ahead), known, replica.AddSeen{Incarnation: b.status().Incarnation, Seen: covering(ahead)})
 			if i < len(messages) {
 				b.do(messages[i])
 			} else {

@@ -53,7 +53,7 @@ func (b *bench) asFormerOwner(key string) *bench {
 func TestSlotArrives(t *testing.T) {
 	b := newOutsider(t)
 	begin, status := sentBy{other, replica.BeginMove{Move: 5}}, sentBy{other, replica.Status{}}
-	incarnation := func() uint64 { return b.do(status).(replica.StatusAnswer).Life }
+	incarnation := func() uint64 { return b.do(status).(replica.StatusAnswer).Incarnation }
 	x, y := replicated("a", "x", foreign(1)), replicated("b", "y", foreign(2))
 	b.plan(replica.Move{Number: 5, From: other, To: ring.MemberID{9}})
 	b.refuses(replica.KindAborted, begin)
@@ -71,9 +71,9 @@ func TestSlotArrives(t *testing.T) {
 	b.refuses(replica.KindAborted, replica.Leftovers{})
 	b.answers(replica.Restore{Key: x.Key}, replica.RestoreAnswer{Whole: true})
 	b.refuses(replica.KindAborted, sentBy{other, transferOf(4, x)},
-		sentBy{other, replica.CompleteMove{Move: 5, Life: earlier}}, sentBy{other, replica.CompleteMove{Move: 4, Life: incarnation()}})
-	b.do(sentBy{other, replica.AddSeen{From: other, Life: incarnation(), Complete: true, Closed: 1234}})
-	b.do(sentBy{other, replica.CompleteMove{Move: 5, Life: incarnation()}})
+		sentBy{other, replica.CompleteMove{Move: 5, Incarnation: earlier}}, sentBy{other, replica.CompleteMove{Move: 4, Incarnation: incarnation()}})
+	b.do(sentBy{other, replica.AddSeen{From: other, Incarnation: incarnation(), Complete: true, Closed: 1234}})
+	b.do(sentBy{other, replica.CompleteMove{Move: 5, Incarnation: incarnation()}})
 	b.crash()
 	b.servesNoClient()
 	b.assign(0, self, 5)
@@ -134,17 +134,17 @@ func TestLeftoversAreDropped(t *testing.T) {
 	b.do(hinted{set("k", "hint")})
 	b.status()
 	b.restart() // saves the sums of the trees
-	incarnation := b.status().Life
+	incarnation := b.status().Incarnation
 	b.servesNoClient()
 	b.answers(replica.Leftovers{}, replica.LeftoversAnswer{Any: true, Owned: true, Fence: 5})
 	b.refuses(replica.KindAborted, replica.DropLeftovers{Fence: 4})
 	b.do(replica.DropLeftovers{Fence: 5})
 	b.noticed(vnode.NoticeDropped, 1)
 	for range 2 {
-		b.refuses(replica.KindAborted, replica.AddSeen{Life: incarnation})
+		b.refuses(replica.KindAborted, replica.AddSeen{Incarnation: incarnation})
 		b.refuses(replica.KindNotOwner, transferOf(0, replicated("late", "v", foreign(1)))) // of an exchange from before the move
 		b.answers(replica.Leftovers{}, replica.LeftoversAnswer{})
-		b.answers(replica.Status{}, replica.StatusAnswer{Life: b.status().Life, HasKeyLog: true})
+		b.answers(replica.Status{}, replica.StatusAnswer{Incarnation: b.status().Incarnation, HasKeyLog: true})
 		b.shows(hinted{get("k")}, "[hint]")
 		b.crash()
 	}
@@ -193,7 +193,7 @@ func TestCopy(t *testing.T) {
 	b.refuses(replica.KindNotOwner, get("all/k"), replica.Parts{Key: write.Key}, replica.ScanHeads{}, sentBy{other, replica.Heads{}})
 	b.do(write)
 	b.crash()
-	b.do(replica.AddSeen{From: other, Life: b.status().Life, Closed: 1}) // an incomplete owner
+	b.do(replica.AddSeen{From: other, Incarnation: b.status().Incarnation, Closed: 1}) // an incomplete owner
 	b.refuses(replica.KindUnavailable, get("all/k"))
 	b.exchanged(covering(foreign(2)), other)
 	b.do(replicated("all/gone", "", foreign(3)))

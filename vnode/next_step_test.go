@@ -60,7 +60,7 @@ func (b *bench) copied(t *testing.T) *bench {
 	c := *b
 	c.t = t
 	c.now = time.Now() // as in messagesForOwner
-	c.config.Random = func() uint64 { return everyLife }
+	c.config.Random = func() uint64 { return everyIncarnation }
 	c.config.TableBytes = 1
 	c.crash()
 	return &c

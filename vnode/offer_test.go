@@ -61,7 +61,7 @@ func TestFirstWriteIsOfferedInASharedTerm(t *testing.T) {
 	b.refuses(replica.KindOverloaded, creation("on a full disk"))
 }
 
-func TestSharedTermEndsWithTheLife(t *testing.T) {
+func TestSharedTermEndsWithTheIncarnation(t *testing.T) {
 	b := newStrictOwner(t, self, other, third)
 	first := b.winSharedTerm("first", true)
 	b.crash()

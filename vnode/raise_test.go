@@ -29,7 +29,7 @@ func TestHintsAcrossARaise(t *testing.T) {
 	b.install()
 	write("after", 4)
 	for slot, want := range map[int][]int{0: {2, 1}, 3: {1, 0}} {
-		a := b.send(hinted{replica.Hints{Slot: slot, Life: 1, Limit: 10}}).(replica.HintsAnswer)
+		a := b.send(hinted{replica.Hints{Slot: slot, Incarnation: 1, Limit: 10}}).(replica.HintsAnswer)
 		b.equal("hints, and actors that the owner may add to its seen", []int{len(a.Hints), len(a.Own)}, want)
 	}
 	b.crash()

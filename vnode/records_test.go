@@ -71,11 +71,11 @@ func writeRecords(t *testing.T) *bench {
 	write("hint", "v", hinted)
 	write("delivered hint", "v", hinted)
 	hints := ask(self, partition, true, replica.Hints{Limit: 1}).(replica.HintsAnswer).Hints
-	ask(self, partition, true, replica.DropHints{Life: 1, Keys: []replica.Key{hints[0].Item.Key}, Versions: []uint64{hints[0].Version}})
+	ask(self, partition, true, replica.DropHints{Incarnation: 1, Keys: []replica.Key{hints[0].Item.Key}, Versions: []uint64{hints[0].Version}})
 
 	captured := ask(other, partition, false, replica.BeginExchange{}).(replica.StatusAnswer)
 	elsewhere := causal.Dot{Actor: replica.NewActor(77, 2), Counter: 4}
-	ask(other, partition, false, replica.AddSeen{From: other, Life: captured.Life, Seen: causal.Vector{}.With(elsewhere)})
+	ask(other, partition, false, replica.AddSeen{From: other, Incarnation: captured.Incarnation, Seen: causal.Vector{}.With(elsewhere)})
 
 	ask(third, arriving, false, replica.BeginMove{Move: 9})
 	moved := causal.Object{Context: causal.Vector{}.With(elsewhere), Siblings: []causal.Sibling{{Dot: elsewhere, Value: []byte("v"), ValueSize: 1}}}

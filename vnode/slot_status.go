@@ -162,7 +162,7 @@ func (s *SlotStatus) Fence(r *Role, m replica.Fence) (SlotChange, bool) {
 // reports false if m belongs to another handoff, or if the vnode has restarted or lost data since
 // the final anti-entropy session. A restart or data loss shows as a changed incarnation number.
 func (s *SlotStatus) CompleteMove(incarnation uint64, m replica.CompleteMove) (SlotChange, bool) {
-	if s.arrival != m.Move || incarnation != m.Life {
+	if s.arrival != m.Move || incarnation != m.Incarnation {
 		return SlotChange{}, false
 	}
 	c := SlotChange{Next: *s}

@@ -57,7 +57,7 @@ func (s *paxosState) recordMergedTerms(role Role, incarnation uint64) {
 			other := s.history.Peer(id)
 			switch {
 			case id == s.view.Self:
-			case other.Life != incarnation || other.OwnersChanged != owners || !other.IsComplete:
+			case other.Incarnation != incarnation || other.OwnersChanged != owners || !other.IsComplete:
 				closed = 0
 			default:
 				closed = min(closed, causal.BallotsOf(other.Seen, class).Promised)

@@ -135,7 +135,7 @@ func TestVnodeChangesDuringFilling(t *testing.T) {
 		"nothing":        {func(*bench) {}, "[1 1]"},
 		"an object came": {func(b *bench) { b.do(sentBy{other, transferOf(0, replicated("c", "2", foreign(3)))}) }, "[1 2]"},
 		"a write was seen": {func(b *bench) {
-			b.do(sentBy{other, replica.AddSeen{From: other, Life: b.statusForOther().Life, Seen: covering(foreign(1))}})
+			b.do(sentBy{other, replica.AddSeen{From: other, Incarnation: b.statusForOther().Incarnation, Seen: covering(foreign(1))}})
 		}, "[1]"},
 		"the move was cancelled": {func(b *bench) { b.plan(replica.Move{}) }, "[]"},
 		"the disk filled up":     {func(b *bench) { b.step(vnode.Room{Level: vnode.RoomReserve}) }, "[]"},

@@ -140,7 +140,7 @@ func TestVersionsChangeNothingButReads(t *testing.T) {
 				case 1:
 					sent, late = append(sent, late...), sent
 				case 2: // as if an exchange had shown that the write was replaced
-					sent = []replica.Message{replica.AddSeen{Life: with.status().Life, Seen: from.status().Seen}, store}
+					sent = []replica.Message{replica.AddSeen{Incarnation: with.status().Incarnation, Seen: from.status().Seen}, store}
 				}
 				for _, c := range coordinators {
 					if rng.IntN(4) > 0 {
@@ -189,7 +189,7 @@ func TestSeenUsage(t *testing.T) {
 	b := newOwner(t)
 	seen := causal.Vector{{Actor: 1<<32 | 3, Counter: 1}, {Actor: 2<<32 | 3, Counter: 1}}
 	for range 2 {
-		b.do(replica.AddSeen{From: other, Life: b.status().Life, Seen: seen})
+		b.do(replica.AddSeen{From: other, Incarnation: b.status().Incarnation, Seen: seen})
 		b.equal("the usage", b.machine.SeenUsage(), vnode.SeenUsage{EntriesMax: 2, Growths: 1})
 	}
 	b.crash()
@@ -201,7 +201,7 @@ func TestReadOmitsLongSeenVector(t *testing.T) {
 	b := withVersions(t, 0)
 	b.do(set("k", "v"))
 	ballots := causal.Ballots{Accepted: 7}.Vector(3)
-	b.do(replica.AddSeen{From: other, Life: b.status().Life, Seen: ballots})
+	b.do(replica.AddSeen{From: other, Incarnation: b.status().Incarnation, Seen: ballots})
 	for actors := 1; actors <= b.config.SeenEntries+1; actors++ {
 		isLong := actors > b.config.SeenEntries
 		for _, read := range []replica.Read{get("k"), confirm("k"), get("absent")} {
@@ -215,6 +215,6 @@ func TestReadOmitsLongSeenVector(t *testing.T) {
 			b.answers(read, want)
 		}
 		further := causal.Vector{{Actor: causal.Actor(actors)<<32 | 3, Counter: 1}}
-		b.do(replica.AddSeen{From: other, Life: b.status().Life, Seen: further})
+		b.do(replica.AddSeen{From: other, Incarnation: b.status().Incarnation, Seen: further})
 	}
 }

@@ -118,7 +118,7 @@ func TestFoldingWaitsForAComparisonOrTheVerification(t *testing.T) {
 		b.count(b.now.Add(2 * time.Second))
 		b.now = b.now.Add(3 * window)
 		for _, id := range []ring.MemberID{other, third} {
-			b.do(replica.AddSeen{From: id, Life: b.status().Life, Complete: true, Closed: b.now.Add(-window).UnixMilli()})
+			b.do(replica.AddSeen{From: id, Incarnation: b.status().Incarnation, Complete: true, Closed: b.now.Add(-window).UnixMilli()})
 		}
 		uncompared := b.do(replica.Reap{Limit: 9}).(replica.ReapAnswer).Uncompared.Keys
 		b.equal("counters to compare", len(uncompared), 1)

@@ -24,7 +24,7 @@ type unownedDataID struct {
 // slot.
 type giveBackProgress struct {
 	unownedDataID
-	// incarnations maps each owner that has merged all the data to its replica.StatusAnswer.Life at
+	// incarnations maps each owner that has merged all the data to its replica.StatusAnswer.Incarnation at
 	// that time. That value changes if the owner later loses data.
 	incarnations map[ring.MemberID]uint64
 	retryAt      time.Time
@@ -84,14 +84,14 @@ func (m *Machine) giveToOwners(p ring.PartitionID, data unownedDataID, then func
 				done()
 				return
 			}
-			if r.incarnations[owner] == a.Life {
+			if r.incarnations[owner] == a.Incarnation {
 				has[slot] = true
 				done()
 				return
 			}
 			m.giveTo(p, r, slot, owner, func(given bool) {
 				if given {
-					r.incarnations[owner], has[slot] = a.Life, true
+					r.incarnations[owner], has[slot] = a.Incarnation, true
 				}
 				done()
 			})

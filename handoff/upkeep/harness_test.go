@@ -72,7 +72,7 @@ func healthy(a Ask) replica.Message {
 	case replica.TakeSlot:
 		return replica.BeginMoveAnswer{}
 	case replica.Status, replica.BeginExchange:
-		return replica.StatusAnswer{Life: 1}
+		return replica.StatusAnswer{Incarnation: 1}
 	case replica.AddSeen:
 		return replica.AddSeenAnswer{}
 	case replica.LossStatus:
@@ -358,7 +358,7 @@ func (h *harness) corruptAtPeers(p ring.PartitionID) {
 		sum := uint64(to[0])
 		switch m.(type) {
 		case replica.BeginExchange:
-			return replica.StatusAnswer{Life: 1, Roots: []replica.Root{{Class: 3, Sum: sum}}}
+			return replica.StatusAnswer{Incarnation: 1, Roots: []replica.Root{{Class: 3, Sum: sum}}}
 		case replica.Sums:
 			return replica.SumsAnswer{Sums: []uint64{sum}}
 		case replica.Entries:

@@ -55,10 +55,10 @@ func TestDataStayUntilOwnersHaveThem(t *testing.T) {
 }
 
 // What a member gave back counts as long as the owner still has it. An owner that lost
-// its data since has another life, and is given the data again.
+// its data since has another incarnation, and is given the data again.
 func TestOwnerThatLostWhatItWasGiven(t *testing.T) {
 	h := newHarness(t, stateOf(t, 1, othersOwn))
-	life, dropped := uint64(1), false
+	incarnation, dropped := uint64(1), false
 	h.answer = func(a Ask) replica.Message {
 		switch a.Message.(type) {
 		case replica.Leftovers:
@@ -70,7 +70,7 @@ func TestOwnerThatLostWhatItWasGiven(t *testing.T) {
 				return nil
 			}
 			if a.To == memberC {
-				return replica.StatusAnswer{Life: life}
+				return replica.StatusAnswer{Incarnation: incarnation}
 			}
 		case replica.DropLeftovers:
 			dropped = true
@@ -90,7 +90,7 @@ func TestOwnerThatLostWhatItWasGiven(t *testing.T) {
 	if given() != 1 || dropped {
 		t.Fatalf("given %d times to the only owner that is up, dropped: %v", given(), dropped)
 	}
-	life++
+	incarnation++
 	h.down[memberB] = false
 	h.pass(time.Minute)
 	if given() != 2 || !dropped {
@@ -145,7 +145,7 @@ func (h *harness) answerStatus(p ring.PartitionID, ids ...ring.MemberID) {
 		if !slices.Contains(ids, to) {
 			return nil
 		}
-		return replica.StatusAnswer{Life: 1}
+		return replica.StatusAnswer{Incarnation: 1}
 	})
 }
 

@@ -17,10 +17,10 @@ type Proposer struct {
 	// Floor is added to the minimum ballot of new leaders, to keep new key versions above those
 	// issued earlier (see FloorAbove). It never decreases, and is less than 2^62 + 2^51.
 	Floor causal.Ballot
-	// Life identifies the vnode's incarnation: a period without a restart or data loss. A vnode sends a
+	// Incarnation identifies a period without a restart or data loss. A vnode sends a
 	// proposal before it is on disk, so after a crash it can't know which ballots it has used. It
 	// therefore leads a key only during the incarnation in which it was elected.
-	Life uint64
+	Incarnation uint64
 	// Campaign is the ballot for which this vnode is currently collecting promises (Paxos phase 1), or
 	// 0. Concurrent writes reuse it, so that they don't keep outbidding each other.
 	Campaign causal.Ballot
@@ -81,7 +81,7 @@ func (p Proposer) floor() causal.Ballot { return p.Floor + generationStart(p.Gen
 // majority. Only the other owners can confirm that the leader's state is still the latest.
 func (o Owner) Propose(p Proposer, m replica.Propose) Decision {
 	promised := max(o.Promised(), m.Above, p.floor())
-	if o.leads(p.Life, promised) {
+	if o.leads(p.Incarnation, promised) {
 		return p.apply(o.Object, m, o.Class, o.Object.Ballots().Accepted+1)
 	}
 	campaign := p.Campaign
@@ -92,7 +92,7 @@ func (o Owner) Propose(p Proposer, m replica.Propose) Decision {
 		// This owner has led the same term before, and its disk has lost the record.
 		campaign = nextTerm(used, p.Slot)
 	}
-	if m.Won == (replica.Campaign{Ballot: campaign, Life: p.Life}) && campaign == p.Campaign {
+	if m.Won == (replica.Campaign{Ballot: campaign, Incarnation: p.Incarnation}) && campaign == p.Campaign {
 		latest := causal.LatestRegister(o.Class, o.Known, causal.Known{Object: m.Latest})
 		return p.apply(latest, m, o.Class, firstAfterCampaign(campaign))
 	}

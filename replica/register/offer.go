@@ -15,7 +15,7 @@ const offerOwnersMax = 3
 // the same replication factor. It saves running Paxos phase 1 for each new key. It does not survive
 // a restart of the vnode.
 type SharedTerm struct {
-	// Campaign holds the term's first ballot, and the vnode incarnation (see Proposer.Life) that chose
+	// Campaign holds the term's first ballot, and the vnode's incarnation that chose
 	// it.
 	Campaign replica.Campaign
 	// IsWon is set once a majority has durably promised to reject all earlier terms. That ensures that
@@ -49,8 +49,8 @@ func (o Owner) ProposeOrOffer(p Proposer, shared SharedTerm, m replica.Propose) 
 		d.Closed = m.Closed
 		return d, shared
 	}
-	if promised := max(o.Promised(), p.floor()); shared.Campaign.Life != p.Life || shared.Campaign.Ballot <= promised {
-		shared = SharedTerm{Campaign: replica.Campaign{Ballot: nextTerm(promised, sharedSlot), Life: p.Life}}
+	if promised := max(o.Promised(), p.floor()); shared.Campaign.Incarnation != p.Incarnation || shared.Campaign.Ballot <= promised {
+		shared = SharedTerm{Campaign: replica.Campaign{Ballot: nextTerm(promised, sharedSlot), Incarnation: p.Incarnation}}
 	}
 	term := shared.Campaign.Ballot
 	d := Decision{Campaign: term, Closed: ClosedBy(term)}

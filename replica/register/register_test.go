@@ -19,7 +19,7 @@ type owner struct {
 }
 
 func newOwner(t *testing.T, slot int) *owner {
-	return &owner{t, register.Owner{Class: class}, register.Proposer{Slot: slot, Life: 1, Now: time.UnixMilli(1000), OnceMax: 2}}
+	return &owner{t, register.Owner{Class: class}, register.Proposer{Slot: slot, Incarnation: 1, Now: time.UnixMilli(1000), OnceMax: 2}}
 }
 
 func (o *owner) propose(m replica.Propose) register.Decision {
@@ -33,7 +33,7 @@ func (o *owner) write(m replica.Propose) register.Decision {
 	o.t.Helper()
 	d := o.propose(m)
 	if d.Campaign != 0 {
-		m.Won = replica.Campaign{Ballot: d.Campaign, Life: o.Life}
+		m.Won = replica.Campaign{Ballot: d.Campaign, Incarnation: o.Incarnation}
 		d = o.propose(m)
 	}
 	if d.Campaign != 0 || d.Register.Check() != nil {
@@ -84,7 +84,7 @@ func TestLeaderCampaignsOnlyWhenItMust(t *testing.T) {
 		campaigns bool
 	}{
 		"nothing happened":      {func(*owner, *replica.Propose) {}, false},
-		"it started again":      {func(o *owner, _ *replica.Propose) { o.Life++ }, true},
+		"it started again":      {func(o *owner, _ *replica.Propose) { o.Incarnation++ }, true},
 		"another owner refused": {func(_ *owner, m *replica.Propose) { m.Above = 1 << 30 }, true},
 		"it promised another":   {func(o *owner, _ *replica.Propose) { o.Object, _ = o.Promise(1 << 30) }, true},
 		"its term was closed": {func(o *owner, _ *replica.Propose) {
@@ -111,10 +111,10 @@ func TestCampaigns(t *testing.T) {
 		t.Error("a second write outbids the first one of the same owner")
 	}
 	won := put(1, "a")
-	won.Won = replica.Campaign{Ballot: first, Life: a.Life}
-	a.Life, a.Campaign = 2, 0
+	won.Won = replica.Campaign{Ballot: first, Incarnation: a.Incarnation}
+	a.Incarnation, a.Campaign = 2, 0
 	if d := a.propose(won); d.Campaign <= first {
-		t.Errorf("a later life uses the campaign of an earlier one: %+v", d)
+		t.Errorf("a later incarnation uses the campaign of an earlier one: %+v", d)
 	}
 }
 
@@ -314,14 +314,14 @@ func TestChosen(t *testing.T) {
 // acknowledge a proposal in that term, but keep their state.
 func TestLeaderWithALostRecordTakesANewTerm(t *testing.T) {
 	empty := register.Owner{Class: 3}
-	p := register.Proposer{Life: 1}
+	p := register.Proposer{Incarnation: 1}
 	m := replica.Propose{Write: replica.Write{Value: []byte("v")}}
 	p.Campaign = empty.Propose(p, m).Campaign
-	m.Won = replica.Campaign{Ballot: p.Campaign, Life: p.Life}
+	m.Won = replica.Campaign{Ballot: p.Campaign, Incarnation: p.Incarnation}
 	m.Latest = empty.Propose(p, m).Register
 
-	p.Life++
-	m.Won.Life++
+	p.Incarnation++
+	m.Won.Incarnation++
 	if d := empty.Propose(p, m); d.Campaign <= register.TermEnd(p.Campaign) {
 		t.Errorf("it decides %+v, want a campaign above the term %#x", d, p.Campaign)
 	}

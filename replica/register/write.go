@@ -79,7 +79,7 @@ func (p Proposer) apply(latest causal.Object, m replica.Propose, class int, ball
 		next.Expiry = p.Now.Add(p.OnceWindow + p.OnceWindow/2).UnixMilli()
 	}
 	next.Dot = ballot.Dot(class)
-	state.Leader = p.Life
+	state.Leader = p.Incarnation
 	state.Voted = true
 	d.Register = causal.Object{
 		Context:  causal.Ballots{Accepted: ballot, Promised: termStart(ballot)}.Vector(class),

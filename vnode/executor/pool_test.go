@@ -25,16 +25,16 @@ func TestMain(m *testing.M) { leaktest.Main(m) }
 func TestCloseAnswersEverything(t *testing.T) {
 	mem := vfs.NewMem()
 	var actors [2]causal.Actor
-	for life := range 2 {
+	for incarnation := range 2 {
 		store := open(t, mem)
-		pool, err := executor.Open(config(t, uint64(life+1)), store)
+		pool, err := executor.Open(config(t, uint64(incarnation+1)), store)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var answers sync.WaitGroup
 		var last causal.Dot
 		for i := range 500 {
-			_, m := put(i + 1000*life)
+			_, m := put(i + 1000*incarnation)
 			first := true
 			answers.Add(1)
 			err := pool.Submit(replica.Envelope{From: self, To: self, Epoch: epoch, Partition: 3, Message: m}, func(a replica.Envelope) {
@@ -59,13 +59,13 @@ func TestCloseAnswersEverything(t *testing.T) {
 		if err := store.Close(); err != nil {
 			t.Fatal(err)
 		}
-		actors[life] = last.Actor
-		if last.Counter != uint64(500*(life+1)) {
-			t.Fatalf("life %d ended at dot %v", life, last)
+		actors[incarnation] = last.Actor
+		if last.Counter != uint64(500*(incarnation+1)) {
+			t.Fatalf("incarnation %d ended at dot %v", incarnation, last)
 		}
 	}
 	if actors[0] != actors[1] {
-		t.Fatal("the second life has another actor")
+		t.Fatal("the second incarnation has another actor")
 	}
 }
 

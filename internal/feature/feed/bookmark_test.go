@@ -227,7 +227,7 @@ func TestShortPositionHoldsAFirstReading(t *testing.T) {
 		for p := 500; p < len(at); p++ {
 			switch goal := at[p].Told; {
 			case p < 510:
-				at[p].Told, at[p].Pass = nil, replica.Pass{Began: at[p].At, Goal: goal, Life: v.random.Uint64(), Scans: true, Bucket: "b", Key: fmt.Sprint("key ", p)}
+				at[p].Told, at[p].Pass = nil, replica.Pass{Began: at[p].At, Goal: goal, Incarnation: v.random.Uint64(), Scans: true, Bucket: "b", Key: fmt.Sprint("key ", p)}
 			case p < 520:
 				at[p].Last = causal.Dot{Actor: goal[0].Actor, Counter: goal[0].Counter + 64}
 			default:

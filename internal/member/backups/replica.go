@@ -80,7 +80,7 @@ func (r ownReplica) catchUp(ctx context.Context, bucketTypes []string, readsAll 
 // (an ID that changes on every restart or data loss) differs from the given one.
 func (r ownReplica) status(ctx context.Context, incarnation uint64) (replica.StatusAnswer, error) {
 	s, err := ask[replica.StatusAnswer](ctx, r, replica.Status{})
-	if err == nil && (s.Incomplete || s.Life != incarnation) {
+	if err == nil && (s.Incomplete || s.Incarnation != incarnation) {
 		err = errors.New("backing up the local replica: it lost data or restarted during the read")
 	}
 	return s, err

@@ -87,9 +87,9 @@ func TestAReplicaThatMayLackWritesIsNotBackedUp(t *testing.T) {
 		status    replica.StatusAnswer
 		isRefused bool
 	}{
-		"it is unchanged":        {replica.StatusAnswer{Life: 1}, false},
-		"it is incomplete":       {replica.StatusAnswer{Life: 1, Incomplete: true}, true},
-		"it has lost data since": {replica.StatusAnswer{Life: 2}, true},
+		"it is unchanged":        {replica.StatusAnswer{Incarnation: 1}, false},
+		"it is incomplete":       {replica.StatusAnswer{Incarnation: 1, Incomplete: true}, true},
+		"it has lost data since": {replica.StatusAnswer{Incarnation: 2}, true},
 	} {
 		r := ownReplica{vnodes: scriptedVnode{status: c.status}}
 		if _, err := r.status(t.Context(), 1); (err != nil) != c.isRefused {

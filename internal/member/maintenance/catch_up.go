@@ -51,7 +51,7 @@ func (mr *Runner) CatchUp(ctx context.Context, p ring.PartitionID, bucketTypes [
 				name, failures[failed[0]])
 		}
 	}
-	return own.Life, nil
+	return own.Incarnation, nil
 }
 
 func (mr *Runner) catchUpWith(

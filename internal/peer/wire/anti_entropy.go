@@ -45,11 +45,11 @@ func sizeOfStatusAnswer(m replica.StatusAnswer) int {
 func packStatusAnswer(m replica.StatusAnswer) (*peerpb.StatusAnswer, error) {
 	seen, err := packVector(m.Seen)
 	out := &peerpb.StatusAnswer{
-		Seen:       seen,
-		Life:       m.Life,
-		Incomplete: m.Incomplete,
-		ClosedMs:   uint64(m.Closed),
-		Imported:   replica.AppendImports(nil, m.Imported),
+		Seen:        seen,
+		Incarnation: m.Incarnation,
+		Incomplete:  m.Incomplete,
+		ClosedMs:    uint64(m.Closed),
+		Imported:    replica.AppendImports(nil, m.Imported),
 	}
 	out.HasKeyLog = m.HasKeyLog
 	out.Keys = m.Keys
@@ -70,11 +70,11 @@ func unpackStatusAnswer(a *peerpb.StatusAnswer) (replica.Message, error) {
 			ErrMalformed, len(classes), len(sums))
 	}
 	out := replica.StatusAnswer{
-		Life:       a.GetLife(),
-		Incomplete: a.GetIncomplete(),
-		HasKeyLog:  a.GetHasKeyLog(),
-		Keys:       a.GetKeys(),
-		Changes:    a.GetChanges(),
+		Incarnation: a.GetIncarnation(),
+		Incomplete:  a.GetIncomplete(),
+		HasKeyLog:   a.GetHasKeyLog(),
+		Keys:        a.GetKeys(),
+		Changes:     a.GetChanges(),
 	}
 	out.Cursor.Class = int(a.GetCursorClass())
 	var err error
@@ -109,17 +109,17 @@ func sizeOfAddSeen(m replica.AddSeen) int { return entryBytes*len(m.Seen) + impo
 func packAddSeen(m replica.AddSeen) (*peerpb.AddSeen, error) {
 	seen, err := packVector(m.Seen)
 	return &peerpb.AddSeen{
-		From:     m.From[:],
-		Life:     m.Life,
-		Seen:     seen,
-		Complete: m.Complete,
-		ClosedMs: uint64(m.Closed),
-		Imported: replica.AppendImports(nil, m.Imported),
+		From:        m.From[:],
+		Incarnation: m.Incarnation,
+		Seen:        seen,
+		Complete:    m.Complete,
+		ClosedMs:    uint64(m.Closed),
+		Imported:    replica.AppendImports(nil, m.Imported),
 	}, err
 }
 
 func unpackAddSeen(a *peerpb.AddSeen) (replica.Message, error) {
-	out := replica.AddSeen{Life: a.GetLife(), Complete: a.GetComplete()}
+	out := replica.AddSeen{Incarnation: a.GetIncarnation(), Complete: a.GetComplete()}
 	if n := copy(out.From[:], a.GetFrom()); n != len(out.From) || n != len(a.GetFrom()) {
 		return nil, fmt.Errorf("%w: invalid AddSeen message: the sender's id has %d bytes",
 			ErrMalformed, len(a.GetFrom()))

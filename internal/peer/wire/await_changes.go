@@ -29,7 +29,7 @@ func checkAwaitChanges(m replica.AwaitChanges) error {
 func sizeOfAwaitChanges(m replica.AwaitChanges) int { return stampFields + 4*len(m.Subjects) }
 
 func packAwaitChanges(m replica.AwaitChanges) (*peerpb.AwaitChanges, error) {
-	out := &peerpb.AwaitChanges{Life: m.Heard.Life, Serial: m.Heard.Serial, HoldMs: uint32(m.Hold.Milliseconds())}
+	out := &peerpb.AwaitChanges{Incarnation: m.Heard.Incarnation, Serial: m.Heard.Serial, HoldMs: uint32(m.Hold.Milliseconds())}
 	for _, s := range m.Subjects {
 		out.Subjects = append(out.Subjects, uint32(s))
 	}
@@ -38,7 +38,7 @@ func packAwaitChanges(m replica.AwaitChanges) (*peerpb.AwaitChanges, error) {
 
 func unpackAwaitChanges(m *peerpb.AwaitChanges) (replica.AwaitChanges, error) {
 	out := replica.AwaitChanges{
-		Heard: replica.FeedStamp{Life: m.GetLife(), Serial: m.GetSerial()},
+		Heard: replica.FeedStamp{Incarnation: m.GetIncarnation(), Serial: m.GetSerial()},
 		Hold:  time.Duration(m.GetHoldMs()) * time.Millisecond,
 	}
 	for _, s := range m.GetSubjects() {
@@ -57,7 +57,7 @@ func checkAwaitChangesAnswer(m replica.AwaitChangesAnswer) error {
 func sizeOfAwaitChangesAnswer(m replica.AwaitChangesAnswer) int { return stampFields + 8*len(m.Marks) }
 
 func packAwaitChangesAnswer(m replica.AwaitChangesAnswer) (*peerpb.AwaitChangesAnswer, error) {
-	out := &peerpb.AwaitChangesAnswer{Life: m.Stamp.Life, Serial: m.Stamp.Serial}
+	out := &peerpb.AwaitChangesAnswer{Incarnation: m.Stamp.Incarnation, Serial: m.Stamp.Serial}
 	for _, mark := range m.Marks {
 		out.Marks = append(out.Marks, uint64(mark.Subject)<<32|uint64(mark.Partition))
 	}
@@ -65,7 +65,7 @@ func packAwaitChangesAnswer(m replica.AwaitChangesAnswer) (*peerpb.AwaitChangesA
 }
 
 func unpackAwaitChangesAnswer(m *peerpb.AwaitChangesAnswer) (replica.AwaitChangesAnswer, error) {
-	out := replica.AwaitChangesAnswer{Stamp: replica.FeedStamp{Life: m.GetLife(), Serial: m.GetSerial()}}
+	out := replica.AwaitChangesAnswer{Stamp: replica.FeedStamp{Incarnation: m.GetIncarnation(), Serial: m.GetSerial()}}
 	for _, mark := range m.GetMarks() {
 		out.Marks = append(out.Marks, replica.FeedMark{
 			Subject:   replica.FeedSubject(mark >> 32),

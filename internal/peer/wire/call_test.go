@@ -20,7 +20,7 @@ func genPosition(t *rapid.T) replica.Position {
 		Told: genVector(t), At: millis.Draw(t, "at"), Until: millis.Draw(t, "until"), Owner: id(1),
 		Last: causal.Dot{Actor: causal.Actor(rapid.Uint64().Draw(t, "actor")), Counter: rapid.Uint64Max(math.MaxInt64).Draw(t, "counter")},
 		Pass: replica.Pass{
-			Began: millis.Draw(t, "began"), Goal: genVector(t), Life: rapid.Uint64().Draw(t, "life"),
+			Began: millis.Draw(t, "began"), Goal: genVector(t), Incarnation: rapid.Uint64().Draw(t, "incarnation"),
 			Scans: rapid.Bool().Draw(t, "scans"), Bucket: genText(t, "bucket"), Key: genText(t, "key"),
 		},
 	}
@@ -29,7 +29,7 @@ func genPosition(t *rapid.T) replica.Position {
 func genChanges(t *rapid.T) replica.Message {
 	number := func(t *rapid.T) uint64 { return rapid.Uint64().Draw(t, "number") }
 	subject := func(t *rapid.T) replica.FeedSubject { return replica.FeedSubject(number(t)) }
-	stamp := replica.FeedStamp{Life: number(t), Serial: number(t)}
+	stamp := replica.FeedStamp{Incarnation: number(t), Serial: number(t)}
 	switch rapid.IntRange(0, 5).Draw(t, "kind") {
 	case 0:
 		objects := genList(t, func(t *rapid.T) []byte { return append(genBytes(t, "object"), 1) })
@@ -73,7 +73,7 @@ func goldenFrameOfCalls(t testing.TB) *peerpb.Frame {
 	v := causal.Vector{{Actor: 0xf102030405060708, Counter: 300}}
 	at := replica.Position{
 		Told: v, At: 1 << 40, Until: 1 << 41, Owner: id(1), Last: causal.Dot(v[0]),
-		Pass: replica.Pass{Began: 1 << 42, Goal: v, Life: math.MaxUint64, Scans: true, Bucket: "b\xff", Key: "k\x00"},
+		Pass: replica.Pass{Began: 1 << 42, Goal: v, Incarnation: math.MaxUint64, Scans: true, Bucket: "b\xff", Key: "k\x00"},
 	}
 	return frameOf(t, []replica.Message{
 		replica.Changes{Type: "orders", Bucket: "b\xff", Feed: 0x0102030405060708, From: at, Now: true},
@@ -87,7 +87,7 @@ func goldenFrameOfCalls(t testing.TB) *peerpb.Frame {
 
 // goldenFrameOfWaits has the messages and fields that version 7 adds to change feeds.
 func goldenFrameOfWaits(t testing.TB) *peerpb.Frame {
-	keys, stamp := []replica.Key{{Type: "orders", Bucket: "b\xff", Key: "k\x00"}}, replica.FeedStamp{Life: math.MaxUint64, Serial: 300}
+	keys, stamp := []replica.Key{{Type: "orders", Bucket: "b\xff", Key: "k\x00"}}, replica.FeedStamp{Incarnation: math.MaxUint64, Serial: 300}
 	return frameOf(t, []replica.Message{
 		replica.Changes{Type: "orders", Bucket: "b", Collection: "c\xff/", WithObjects: true, BytesMax: 1 << 20},
 		replica.ChangesAnswer{Keys: keys, Objects: [][]byte{{1, 2}}},

@@ -80,7 +80,7 @@ func TestUnsendableExchange(t *testing.T) {
 		replica.ScanVersionsAnswer{Objects: [][]byte{{1}}},
 		replica.BeginMove{},
 		replica.TakeSlot{Move: 1},
-		replica.CompleteMove{Life: 1},
+		replica.CompleteMove{Incarnation: 1},
 	} {
 		if err := encode(new(peerpb.Envelope), &replica.Envelope{Message: m}, 1, epoch0); !errors.Is(err, ErrUnsendable) {
 			t.Errorf("%T: %v", m, err)
@@ -138,7 +138,7 @@ func TestMalformedExchange(t *testing.T) {
 		"cursor of no item":  {Message: &peerpb.Envelope_Transfer{Transfer: &peerpb.Transfer{Move: 1}}},
 		"inherit no move":    {Message: &peerpb.Envelope_BeginMove{BeginMove: new(peerpb.BeginMove)}},
 		"inherit cursor":     {Message: &peerpb.Envelope_BeginMoveAnswer{BeginMoveAnswer: &peerpb.BeginMoveAnswer{After: bad}}},
-		"settle no move":     {Message: &peerpb.Envelope_CompleteMove{CompleteMove: &peerpb.CompleteMove{Life: 1}}},
+		"settle no move":     {Message: &peerpb.Envelope_CompleteMove{CompleteMove: &peerpb.CompleteMove{Incarnation: 1}}},
 		"adopt from nobody":  {Message: &peerpb.Envelope_AddSeen{AddSeen: &peerpb.AddSeen{From: make([]byte, 16)}}},
 		"adopt from":         {Message: &peerpb.Envelope_AddSeen{AddSeen: &peerpb.AddSeen{From: []byte{1}}}},
 		"adopt from longer":  {Message: &peerpb.Envelope_AddSeen{AddSeen: &peerpb.AddSeen{From: append(make([]byte, 16), 1)}}},

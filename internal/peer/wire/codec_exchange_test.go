@@ -60,7 +60,7 @@ func genExchange(t *rapid.T, kind int) replica.Message {
 		}
 		return replica.Status{}
 	case 1:
-		a := replica.StatusAnswer{Seen: genVector(t), Life: genNumber(t), Incomplete: rapid.Bool().Draw(t, "incomplete"), Closed: rapid.Int64Min(0).Draw(t, "closed")}
+		a := replica.StatusAnswer{Seen: genVector(t), Incarnation: genNumber(t), Incomplete: rapid.Bool().Draw(t, "incomplete"), Closed: rapid.Int64Min(0).Draw(t, "closed")}
 		for _, class := range rapid.SliceOfNDistinct(rapid.IntRange(0, classMax), 0, 3, rapid.ID[int]).Draw(t, "classes") {
 			a.Roots = append(a.Roots, replica.Root{Class: class, Sum: genNumber(t)})
 		}
@@ -107,7 +107,7 @@ func genExchange(t *rapid.T, kind int) replica.Message {
 	case 13:
 		return replica.TransferAnswer{Changed: genLimit(t)}
 	case 14:
-		return replica.AddSeen{From: id(rapid.Byte().Draw(t, "from")), Life: genNumber(t), Seen: genVector(t), Complete: rapid.Bool().Draw(t, "complete"), Closed: rapid.Int64Min(0).Draw(t, "closed")}
+		return replica.AddSeen{From: id(rapid.Byte().Draw(t, "from")), Incarnation: genNumber(t), Seen: genVector(t), Complete: rapid.Bool().Draw(t, "complete"), Closed: rapid.Int64Min(0).Draw(t, "closed")}
 	case 15:
 		return replica.AddSeenAnswer{}
 	case 16:
@@ -121,7 +121,7 @@ func genExchange(t *rapid.T, kind int) replica.Message {
 		a.Started, a.After = genCursor(t)
 		return a
 	case 20:
-		return replica.CompleteMove{Move: genMove(t), Life: genNumber(t)}
+		return replica.CompleteMove{Move: genMove(t), Incarnation: genNumber(t)}
 	}
 	return replica.CompleteMoveAnswer{}
 }
@@ -142,7 +142,7 @@ func goldenFrame2(t testing.TB) *peerpb.Frame {
 		replica.Store{Key: key, Object: []byte("object"), Slot: 2},
 		replica.Forward{Write: replica.Write{Key: key, Value: []byte("value"), Expiry: 1_700_000_000_000}},
 		replica.Status{},
-		replica.StatusAnswer{Seen: seen, Life: 0xabcdef, Roots: []replica.Root{{Class: 1, Sum: 2}, {Class: 3, Sum: 1 << 63}}, Incomplete: true},
+		replica.StatusAnswer{Seen: seen, Incarnation: 0xabcdef, Roots: []replica.Root{{Class: 1, Sum: 2}, {Class: 3, Sum: 1 << 63}}, Incomplete: true},
 		replica.Sums{Class: 3, Ranges: []replica.LeafRange{{From: 0, To: 4096}, {From: 64, To: 65}}},
 		replica.SumsAnswer{Sums: []uint64{0, 1, math.MaxUint64}},
 		replica.Entries{Class: 3, Leaves: []uint32{1, 4095}, Started: true, After: key, Limit: 100},
@@ -155,7 +155,7 @@ func goldenFrame2(t testing.TB) *peerpb.Frame {
 		replica.FetchAnswer{Objects: [][]byte{[]byte("object"), nil}},
 		replica.Transfer{Items: []replica.Item{{Key: key, Object: []byte("object")}}},
 		replica.TransferAnswer{Changed: 300},
-		replica.AddSeen{From: id(9), Life: 0xabcdef, Seen: seen, Complete: true},
+		replica.AddSeen{From: id(9), Incarnation: 0xabcdef, Seen: seen, Complete: true},
 		replica.AddSeenAnswer{},
 		replica.EndExchange{},
 		replica.EndExchangeAnswer{},
@@ -170,7 +170,7 @@ func goldenFrame3(t testing.TB) *peerpb.Frame {
 		replica.BeginMoveAnswer{},
 		replica.BeginMoveAnswer{Started: true, After: key},
 		replica.Transfer{Items: []replica.Item{{Key: key, Object: []byte("object")}}, Move: 300},
-		replica.CompleteMove{Move: 300, Life: 0xabcdef},
+		replica.CompleteMove{Move: 300, Incarnation: 0xabcdef},
 		replica.CompleteMoveAnswer{},
 	}, false)
 }
@@ -188,7 +188,7 @@ func goldenFrame4(t testing.TB) *peerpb.Frame {
 		replica.List{Type: "carts", Bucket: "b", Wholes: true, Limit: 100},
 		replica.Parts{Key: key, After: "k\x00a", Limit: 100, Heads: true},
 		replica.PartsAnswer{Names: []string{"a", "b"}, Objects: [][]byte{[]byte("object"), []byte("other")}, Seen: seen, Done: true},
-		replica.StatusAnswer{Seen: seen, Life: 0xabcdef, Closed: 1_700_000_000_000},
-		replica.AddSeen{From: id(9), Life: 0xabcdef, Seen: seen, Closed: 1_700_000_000_000},
+		replica.StatusAnswer{Seen: seen, Incarnation: 0xabcdef, Closed: 1_700_000_000_000},
+		replica.AddSeen{From: id(9), Incarnation: 0xabcdef, Seen: seen, Closed: 1_700_000_000_000},
 	}, false)
 }

@@ -30,11 +30,11 @@ func sizeOfExportRange(m replica.ExportRange) int {
 
 func packExportRange(m replica.ExportRange) (*peerpb.ExportRange, error) {
 	out := &peerpb.ExportRange{
-		Cell:     packCell(m.Cell),
-		Life:     m.Life,
-		From:     packBound(m.From),
-		To:       packBound(m.To),
-		BytesMax: uint32(m.BytesMax),
+		Cell:        packCell(m.Cell),
+		Incarnation: m.Incarnation,
+		From:        packBound(m.From),
+		To:          packBound(m.To),
+		BytesMax:    uint32(m.BytesMax),
 	}
 	out.Keys, out.Versions = packVersions(m.Theirs)
 	return out, nil
@@ -45,7 +45,7 @@ func unpackExportRange(m *peerpb.ExportRange) (replica.ExportRange, error) {
 	to, badTo := unpackBound(m.To)
 	theirs, badTheirs := unpackVersions(m.Keys, m.Versions)
 	return replica.ExportRange{
-		Cell: unpackCell(m.Cell), Life: m.Life, From: from, To: to, Theirs: theirs, BytesMax: int(m.BytesMax),
+		Cell: unpackCell(m.Cell), Incarnation: m.Incarnation, From: from, To: to, Theirs: theirs, BytesMax: int(m.BytesMax),
 	}, firstError(badFrom, badTo, badTheirs)
 }
 
@@ -58,7 +58,7 @@ func sizeOfExportAnswer(m replica.ExportAnswer) int {
 func packExportAnswer(m replica.ExportAnswer) (*peerpb.ExportAnswer, error) {
 	out := &peerpb.ExportAnswer{
 		Known:       packCellVectors(m.Known),
-		Life:        m.Life,
+		Incarnation: m.Incarnation,
 		Done:        m.Done,
 		LastActor:   uint64(m.Last.Actor),
 		LastCounter: m.Last.Counter,
@@ -78,7 +78,7 @@ func unpackExportAnswer(m *peerpb.ExportAnswer) (replica.ExportAnswer, error) {
 	return replica.ExportAnswer{
 		Items:       items,
 		Known:       known,
-		Life:        m.Life,
+		Incarnation: m.Incarnation,
 		Done:        m.Done,
 		Last:        last,
 		Next:        next,
@@ -91,24 +91,24 @@ func sizeOfListCell(m replica.ListCell) int { return cellBytes(m.Cell) + boundBy
 
 func packListCell(m replica.ListCell) (*peerpb.ListCell, error) {
 	return &peerpb.ListCell{
-		Cell:       packCell(m.Cell),
-		Life:       m.Life,
-		From:       packBound(m.From),
-		Limit:      uint32(m.Limit),
-		ValuesOnly: m.ValuesOnly,
-		Unless:     m.Unless,
+		Cell:        packCell(m.Cell),
+		Incarnation: m.Incarnation,
+		From:        packBound(m.From),
+		Limit:       uint32(m.Limit),
+		ValuesOnly:  m.ValuesOnly,
+		Unless:      m.Unless,
 	}, nil
 }
 
 func unpackListCell(m *peerpb.ListCell) (replica.ListCell, error) {
 	from, err := unpackBound(m.From)
 	return replica.ListCell{
-		Cell:       unpackCell(m.Cell),
-		Life:       m.Life,
-		From:       from,
-		Limit:      int(m.Limit),
-		ValuesOnly: m.ValuesOnly,
-		Unless:     m.Unless,
+		Cell:        unpackCell(m.Cell),
+		Incarnation: m.Incarnation,
+		From:        from,
+		Limit:       int(m.Limit),
+		ValuesOnly:  m.ValuesOnly,
+		Unless:      m.Unless,
 	}, err
 }
 
@@ -118,10 +118,10 @@ func sizeOfListCellAnswer(m replica.ListCellAnswer) int {
 
 func packListCellAnswer(m replica.ListCellAnswer) (*peerpb.ListCellAnswer, error) {
 	out := &peerpb.ListCellAnswer{
-		Digest: m.Digest,
-		Next:   packBound(m.Next),
-		Known:  packCellVectors(m.Known),
-		Life:   m.Life,
+		Digest:      m.Digest,
+		Next:        packBound(m.Next),
+		Known:       packCellVectors(m.Known),
+		Incarnation: m.Incarnation,
 	}
 	out.Keys, out.Versions = packVersions(m.Entries)
 	return out, nil
@@ -132,11 +132,11 @@ func unpackListCellAnswer(m *peerpb.ListCellAnswer) (replica.ListCellAnswer, err
 	next, badNext := unpackBound(m.Next)
 	known, badKnown := unpackCellVectors(m.Known)
 	return replica.ListCellAnswer{
-		Digest:  m.Digest,
-		Entries: entries,
-		Next:    next,
-		Known:   known,
-		Life:    m.Life,
+		Digest:      m.Digest,
+		Entries:     entries,
+		Next:        next,
+		Known:       known,
+		Incarnation: m.Incarnation,
 	}, firstError(badEntries, badNext, badKnown)
 }
 
@@ -146,10 +146,10 @@ func sizeOfImport(m replica.Import) int {
 
 func packImport(m replica.Import) (*peerpb.Import, error) {
 	out := &peerpb.Import{
-		Cell:       packCell(m.Cell),
-		Life:       m.Life,
-		Known:      packCellVectors(m.Known),
-		SourceLife: m.SourceLife,
+		Cell:              packCell(m.Cell),
+		Incarnation:       m.Incarnation,
+		Known:             packCellVectors(m.Known),
+		SourceIncarnation: m.SourceIncarnation,
 	}
 	out.Keys, out.Objects = packItems(m.Items)
 	return out, nil
@@ -159,11 +159,11 @@ func unpackImport(m *peerpb.Import) (replica.Import, error) {
 	items, badItems := unpackItems(m.Keys, m.Objects)
 	known, badKnown := unpackCellVectors(m.Known)
 	return replica.Import{
-		Cell:       unpackCell(m.Cell),
-		Life:       m.Life,
-		Items:      items,
-		Known:      known,
-		SourceLife: m.SourceLife,
+		Cell:              unpackCell(m.Cell),
+		Incarnation:       m.Incarnation,
+		Items:             items,
+		Known:             known,
+		SourceIncarnation: m.SourceIncarnation,
 	}, firstError(badItems, badKnown)
 }
 
@@ -174,10 +174,10 @@ func sizeOfAdoptGoal(m replica.AdoptGoal) int {
 func packAdoptGoal(m replica.AdoptGoal) (*peerpb.AdoptGoal, error) {
 	compared, err := packVector(m.Compared)
 	return &peerpb.AdoptGoal{
-		Cell:     packCell(m.Cell),
-		Life:     m.Life,
-		Goal:     packCellVectors(m.Goal),
-		Compared: compared,
+		Cell:        packCell(m.Cell),
+		Incarnation: m.Incarnation,
+		Goal:        packCellVectors(m.Goal),
+		Compared:    compared,
 	}, err
 }
 
@@ -185,10 +185,10 @@ func unpackAdoptGoal(m *peerpb.AdoptGoal) (replica.AdoptGoal, error) {
 	goal, badGoal := unpackCellVectors(m.Goal)
 	compared, badCompared := unpackVector(m.Compared)
 	return replica.AdoptGoal{
-		Cell:     unpackCell(m.Cell),
-		Life:     m.Life,
-		Goal:     goal,
-		Compared: compared,
+		Cell:        unpackCell(m.Cell),
+		Incarnation: m.Incarnation,
+		Goal:        goal,
+		Compared:    compared,
 	}, firstError(badGoal, badCompared)
 }
 
@@ -198,11 +198,11 @@ func sizeOfAdoptGoalAnswer(m replica.AdoptGoalAnswer) int {
 
 func packAdoptGoalAnswer(m replica.AdoptGoalAnswer) (*peerpb.AdoptGoalAnswer, error) {
 	compared, err := packVector(m.Compared)
-	return &peerpb.AdoptGoalAnswer{Known: packCellVectors(m.Known), Life: m.Life, Compared: compared}, err
+	return &peerpb.AdoptGoalAnswer{Known: packCellVectors(m.Known), Incarnation: m.Incarnation, Compared: compared}, err
 }
 
 func unpackAdoptGoalAnswer(m *peerpb.AdoptGoalAnswer) (replica.AdoptGoalAnswer, error) {
 	known, badKnown := unpackCellVectors(m.Known)
 	compared, badCompared := unpackVector(m.Compared)
-	return replica.AdoptGoalAnswer{Known: known, Life: m.Life, Compared: compared}, firstError(badKnown, badCompared)
+	return replica.AdoptGoalAnswer{Known: known, Incarnation: m.Incarnation, Compared: compared}, firstError(badKnown, badCompared)
 }

@@ -33,7 +33,7 @@ func TestSizeOfLargestNumbers(t *testing.T) {
 			case *peerpb.Envelope_Transfer:
 				m.Transfer.Move = math.MaxUint64
 			case *peerpb.Envelope_CompleteMove:
-				m.CompleteMove.Move, m.CompleteMove.Life = math.MaxUint64, math.MaxUint64
+				m.CompleteMove.Move, m.CompleteMove.Incarnation = math.MaxUint64, math.MaxUint64
 			}
 			if size, estimate := proto.Size(&peerpb.Frame{Envelopes: []*peerpb.Envelope{e}}), sizeOf(envs[i].Message); size > estimate {
 				t.Errorf("%T of %d bytes is taken for %d", envs[i].Message, size, estimate)

@@ -143,11 +143,11 @@ func unpackBeginMoveAnswer(m *peerpb.BeginMoveAnswer) (replica.BeginMoveAnswer, 
 func checkCompleteMove(m replica.CompleteMove) error { return checkMove(m.Move) }
 
 func packCompleteMove(m replica.CompleteMove) (*peerpb.CompleteMove, error) {
-	return &peerpb.CompleteMove{Move: m.Move, Life: m.Life}, nil
+	return &peerpb.CompleteMove{Move: m.Move, Incarnation: m.Incarnation}, nil
 }
 
 func unpackCompleteMove(m *peerpb.CompleteMove) (replica.CompleteMove, error) {
-	return replica.CompleteMove{Move: m.GetMove(), Life: m.GetLife()}, nil
+	return replica.CompleteMove{Move: m.GetMove(), Incarnation: m.GetIncarnation()}, nil
 }
 
 func checkMove(number uint64) error {

@@ -91,10 +91,10 @@ func (r replica) unsynced() bool {
 	return m.counter != d.counter || !m.seen.Equal(d.seen) || m.rec.Digest() != d.rec.Digest()
 }
 
-// newLife restarts owner i after a crash, or with an empty disk.
-func (s *state) newLife(ru rules, i int, wiped bool) {
+// newIncarnation restarts owner i after a crash, or with an empty disk.
+func (s *state) newIncarnation(ru rules, i int, wiped bool) {
 	r := &s.owner[i]
-	r.lives++
+	r.incarnations++
 	r.peers, r.sources, r.past = [owners]causal.Vector{}, [owners]bool{}, nil
 	d := r.dur
 	d.seen = d.allSeen() // the counter is durable with its dots
@@ -106,7 +106,7 @@ func (s *state) newLife(ru rules, i int, wiped bool) {
 			r.lost = false
 		}
 	}
-	d.actor, d.counter = causal.Actor(100*(i+1)+r.lives), 0
+	d.actor, d.counter = causal.Actor(100*(i+1)+r.incarnations), 0
 	r.mem, r.dur = d, d
 	if s.session.on && (s.session.a == i || s.session.b == i) {
 		s.session = session{}
@@ -118,7 +118,7 @@ func (s *state) capture(ru rules, a, b int) {
 	s.session = session{on: true, a: a, b: b}
 	for n, i := range []int{a, b} {
 		r := s.owner[i]
-		s.session.lives[n], s.session.complete[n] = r.lives, !r.lost
+		s.session.incarnations[n], s.session.complete[n] = r.incarnations, !r.lost
 		s.session.seen[n] = r.dur.allSeen()
 		if !ru.durableOnly {
 			s.session.seen[n] = r.mem.allSeen()

@@ -43,10 +43,10 @@ func (d disk) allSeen() causal.Vector {
 
 // replica is the state of one owner.
 type replica struct {
-	mem, dur disk // the current state, and the state at the last sync
-	lives    int
-	lost     bool // the owner lost its data, and has not got it back yet
-	sources  [owners]bool
+	mem, dur     disk // the current state, and the state at the last sync
+	incarnations int
+	lost         bool // the owner lost its data, and has not got it back yet
+	sources      [owners]bool
 	// peers has the seen vector of each other owner, as of the last comparison with it.
 	peers [owners]causal.Vector
 	// past is an earlier state of the key; nil if the owner remembers none.
@@ -55,13 +55,13 @@ type replica struct {
 
 // session is a comparison in progress between two owners.
 type session struct {
-	on        bool
-	a, b      int
-	lives     [2]int
-	seen      [2]causal.Vector // as of the beginning
-	complete  [2]bool
-	exchanged bool
-	adopted   [2]bool
+	on           bool
+	a, b         int
+	incarnations [2]int
+	seen         [2]causal.Vector // as of the beginning
+	complete     [2]bool
+	exchanged    bool
+	adopted      [2]bool
 }
 
 // message is an object on its way to an owner.
@@ -150,7 +150,7 @@ func (s *state) key() string {
 			b = causal.AppendVector(b, d.allSeen())
 			num(int(d.counter))
 		}
-		num(r.lives)
+		num(r.incarnations)
 		is(r.lost)
 		for j := range r.peers {
 			is(r.sources[j])

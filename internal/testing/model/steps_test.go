@@ -83,11 +83,11 @@ func (sc scenario) steps(ru rules, s *state) []step {
 				add(func(s *state) { s.sync(i) }, "sync of %d", i)
 			}
 			if s.failures > 0 {
-				add(func(s *state) { s.failures--; s.newLife(ru, i, false) }, "crash of %d", i)
+				add(func(s *state) { s.failures--; s.newIncarnation(ru, i, false) }, "crash of %d", i)
 			}
 		}
 		if i == sc.wipe && s.failures > 0 && s.deleted.strict() == (sc.deleteAt >= 0) {
-			add(func(s *state) { s.failures--; s.newLife(ru, i, true) }, "wipe of %d", i)
+			add(func(s *state) { s.failures--; s.newIncarnation(ru, i, true) }, "wipe of %d", i)
 		}
 		if s.mayReap(ru, i) {
 			add(func(s *state) { s.reap(i) }, "reaping at %d", i)

@@ -84,11 +84,11 @@ var callers = []Plant{
 		Tested:    &Tested{Package: "./handoff", Test: "TestExchangeWithTinyPages"},
 	},
 	{
-		Name:    "former-owner-trusts-earlier-life",
+		Name:    "former-owner-trusts-earlier-incarnation",
 		Mistake: "an owner that was once given the data of a former slot counts as having it for good, even if it has lost its data since",
 		Edits: []Edit{{
 			File: "handoff/upkeep/give_back.go",
-			Old:  "\t\t\tif r.incarnations[owner] == a.Life {",
+			Old:  "\t\t\tif r.incarnations[owner] == a.Incarnation {",
 			New:  "\t\t\tif _, given := r.incarnations[owner]; given {",
 		}},
 		Tested: &Tested{Package: "./handoff/upkeep", Test: "TestOwnerThatLostWhatItWasGiven"},

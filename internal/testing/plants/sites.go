@@ -118,11 +118,11 @@ var sites = []Plant{
 		Mistake: "rule 10: a pass goes on at a reader that has lost its data, or at another owner",
 		Edits: []Edit{{
 			File: "vnode/cell_import.go",
-			Old:  "(m replica.Import) error {\n\tc, err := p.openCell(m.Cell, m.Life)",
+			Old:  "(m replica.Import) error {\n\tc, err := p.openCell(m.Cell, m.Incarnation)",
 			New:  "(m replica.Import) error {\n\tc, err := p.openCell(m.Cell, 0)",
 		}, {
 			File: "vnode/cell_import.go",
-			Old:  "(m replica.AdoptGoal) error {\n\tc, err := p.openCell(m.Cell, m.Life)",
+			Old:  "(m replica.AdoptGoal) error {\n\tc, err := p.openCell(m.Cell, m.Incarnation)",
 			New:  "(m replica.AdoptGoal) error {\n\tc, err := p.openCell(m.Cell, 0)",
 		}, {
 			File: "internal/feature/site/pass/compare.go",
@@ -136,11 +136,11 @@ var sites = []Plant{
 		Mistake: "rule 11: a pass goes on at a source that has lost its data, or at another owner",
 		Edits: []Edit{{
 			File: "internal/feature/site/pass/compare.go",
-			Old:  "Life:       c.sourceIncarnation,",
+			Old:  "Incarnation: c.sourceIncarnation,",
 			New:  "",
 		}, {
 			File: "internal/feature/site/pass/copy.go",
-			Old:  "Life:     c.sourceIncarnation,",
+			Old:  "Incarnation: c.sourceIncarnation,",
 			New:  "",
 		}},
 		Tested: &Tested{Package: "./internal/feature/site/pass", Test: "TestSourceIsEmptiedDuringACopy"},

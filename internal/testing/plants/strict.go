@@ -77,7 +77,7 @@ var strict = []Plant{
 			New:  "leads(slot int, ",
 		}, {
 			File: "replica/register/leader.go",
-			Old:  "o.leads(p.Life, ",
+			Old:  "o.leads(p.Incarnation, ",
 			New:  "o.leads(p.Slot, ",
 		}},
 		Simulated: &Simulated{Strict: true, Seed: 10, Violations: unordered},
@@ -119,14 +119,14 @@ var strict = []Plant{
 		Tested:    &Tested{Package: "./vnode", Test: "TestCampaignLeavesOutTheBallotOfTheOffer"},
 	},
 	{
-		Name:    "shared-term-outlasts-a-life",
+		Name:    "shared-term-outlasts-a-incarnation",
 		Mistake: "a vnode goes on with its shared term after it lost a record, and offers a second state with the same ballot",
 		Edits: []Edit{{
 			File: "replica/register/offer.go",
-			Old:  "shared.Campaign.Life != p.Life || ",
+			Old:  "shared.Campaign.Incarnation != p.Incarnation || ",
 			New:  "",
 		}},
-		Tested: &Tested{Package: "./vnode", Test: "TestSharedTermEndsWithTheLife"},
+		Tested: &Tested{Package: "./vnode", Test: "TestSharedTermEndsWithTheIncarnation"},
 	},
 	{
 		Name:    "shared-term-known-to-one",

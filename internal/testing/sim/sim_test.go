@@ -129,7 +129,7 @@ var raiseWanted = []string{
 // sitesWanted is the same for sites.
 var sitesWanted = []string{
 	"sites: hub", "sites: mesh", "sites: circle", "sites: siblings read", "sites: log too short", "sites: value dropped without a tombstone",
-	"sites: pass ended with a life", "sites: only copy of a site lost", "sites: counter removed", "sites: put back from a copy",
+	"sites: pass ended with an incarnation", "sites: only copy of a site lost", "sites: counter removed", "sites: put back from a copy",
 	"sites: write that only other sites have kept", "sites: move of the home handed over", "sites: move of the home forced",
 	"sites: move of the home called off", "sites: promotion that loses nothing", "sites: old home steps down",
 	"sites: exactly-once increments cleared", "sites: last-write-wins",

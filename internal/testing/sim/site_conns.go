@@ -333,7 +333,7 @@ func (e *siteConnEnd) observe(a pass.VnodeRequest, answer replica.Message) {
 		}
 	case replica.Failure:
 		if answer.Err.Kind == replica.KindAborted {
-			f.reach("sites: pass ended with a life")
+			f.reach("sites: pass ended with an incarnation")
 		}
 	}
 }

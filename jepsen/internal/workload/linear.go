@@ -135,16 +135,16 @@ func constrainsOrder(op history.Op, seen map[string]bool) bool {
 // a value that was replaced before that change began.
 func judgeOnward(ops []history.Op) (found []history.Anomaly) {
 	sets := make(map[string]history.Op)
-	byLife := make(map[string][]history.Op)
+	byIncarnation := make(map[string][]history.Op)
 	for _, op := range ops {
 		if op.Kind == kindSet {
 			sets[op.Value] = op
 		}
 		if op.Level != "" && op.Outcome == history.OK {
-			byLife[op.Level] = append(byLife[op.Level], op)
+			byIncarnation[op.Level] = append(byIncarnation[op.Level], op)
 		}
 	}
-	for _, list := range byLife {
+	for _, list := range byIncarnation {
 		ended := slices.Clone(list)
 		slices.SortFunc(ended, func(a, b history.Op) int { return cmp.Compare(a.End, b.End) })
 		slices.SortFunc(list, func(a, b history.Op) int { return cmp.Compare(a.Begin, b.Begin) })

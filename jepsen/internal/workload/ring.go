@@ -56,8 +56,8 @@ const kindRing = "ring"
 
 // ringSnapshot is the ring that a member shows.
 type ringSnapshot struct {
-	// Life identifies the member and its incarnation.
-	Life               string
+	// Incarnation identifies the member and its process.
+	Incarnation        string
 	Generation, Number uint64 // the epoch
 	Owners             string // a digest of who owns which slot
 	Wrong              string // what is wrong with it, in words; empty if nothing
@@ -79,10 +79,10 @@ func lookAtRing(ctx context.Context, s *Session, m Member, final bool) history.O
 			return err
 		}
 		seen := seenOf(ring)
-		seen.Life = incarnationOf(before)
-		if seen.Life != incarnationOf(after) {
+		seen.Incarnation = incarnationOf(before)
+		if seen.Incarnation != incarnationOf(after) {
 			return fmt.Errorf("the member restarted while its ring was read: %s, then %s",
-				seen.Life, incarnationOf(after))
+				seen.Incarnation, incarnationOf(after))
 		}
 		raw, err := json.Marshal(seen)
 		op.Values = []string{string(raw)}
@@ -151,7 +151,7 @@ func judgeRings(ops []history.Op) (found []history.Anomaly) {
 		found = append(found, history.Anomaly{Property: property, Ops: ids, Text: text})
 	}
 	type epoch struct{ generation, number uint64 }
-	byEpoch, byLife := make(map[epoch]look), make(map[string][]look)
+	byEpoch, byIncarnation := make(map[epoch]look), make(map[string][]look)
 	for _, op := range ops {
 		if op.Outcome != history.OK {
 			continue
@@ -171,9 +171,9 @@ func judgeRings(ops []history.Op) (found []history.Anomaly) {
 			tell(isOneRing, fmt.Sprintf("%s and %s have different rings of epoch %v", other.op.Member, op.Member, e),
 				other.op.ID, op.ID)
 		}
-		byLife[l.seen.Life] = append(byLife[l.seen.Life], l)
+		byIncarnation[l.seen.Incarnation] = append(byIncarnation[l.seen.Incarnation], l)
 	}
-	for life, looks := range byLife {
+	for incarnation, looks := range byIncarnation {
 		// newest is the newest ring among the reads that had ended when this one began.
 		inOrderOfEnd := slices.Clone(looks)
 		slices.SortFunc(inOrderOfEnd, func(a, b look) int { return int(a.op.End - b.op.End) })
@@ -188,7 +188,7 @@ func judgeRings(ops []history.Op) (found []history.Anomaly) {
 			}
 			if before(l.seen, newest.seen) {
 				tell(isOnward, fmt.Sprintf("%s (%s) had epoch %d of generation %d, and later %d of %d",
-					l.op.Member, life,
+					l.op.Member, incarnation,
 					newest.seen.Number, newest.seen.Generation, l.seen.Number, l.seen.Generation),
 					newest.op.ID, l.op.ID)
 			}

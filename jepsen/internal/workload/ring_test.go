@@ -11,8 +11,8 @@ import (
 
 func TestRings(t *testing.T) {
 	judge := func(ops []history.Op) []history.Anomaly { return (&ringsWorkload{}).Check(history.History{Ops: ops}) }
-	look := func(s *story, life string, generation, number uint64, owners string) *history.Op {
-		raw, err := json.Marshal(ringSnapshot{Life: life, Generation: generation, Number: number, Owners: owners})
+	look := func(s *story, incarnation string, generation, number uint64, owners string) *history.Op {
+		raw, err := json.Marshal(ringSnapshot{Incarnation: incarnation, Generation: generation, Number: number, Owners: owners})
 		if err != nil {
 			t.Fatal(err)
 		}

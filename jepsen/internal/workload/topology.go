@@ -82,7 +82,7 @@ func wait(ctx context.Context, d time.Duration) {
 
 func (w *topologyWorkload) set(ctx context.Context, s *Session, m Member, n int64, final bool) history.Op {
 	op := history.Op{Kind: kindSet, Write: true, Key: setting, Value: fmt.Sprint(settingFirst + n), Final: final}
-	return s.Do(ctx, m, op, inOneLife(m, func(ctx context.Context, op *history.Op) error {
+	return s.Do(ctx, m, op, inOneIncarnation(m, func(ctx context.Context, op *history.Op) error {
 		_, err := m.Admin.UpdateSettings(ctx, &ringdv1.UpdateSettingsRequest{
 			Values: map[string]string{setting: op.Value},
 		})
@@ -107,7 +107,7 @@ func (w *topologyWorkload) create(ctx context.Context, s *Session, m Member, n i
 
 func lookAtSetting(ctx context.Context, s *Session, m Member, final bool) history.Op {
 	return s.Do(ctx, m, history.Op{Kind: kindSetting, Key: setting, Final: final},
-		inOneLife(m, func(ctx context.Context, op *history.Op) error {
+		inOneIncarnation(m, func(ctx context.Context, op *history.Op) error {
 			r, err := m.Admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})
 			if err != nil {
 				return err
@@ -122,9 +122,9 @@ func lookAtSetting(ctx context.Context, s *Session, m Member, final bool) histor
 		}))
 }
 
-// inOneLife sets the operation's Level to the member and its process. It leaves Level empty if the
+// inOneIncarnation sets the operation's Level to the member and its process. It leaves Level empty if the
 // process changed during the operation.
-func inOneLife(m Member, call func(context.Context, *history.Op) error) func(context.Context, *history.Op) error {
+func inOneIncarnation(m Member, call func(context.Context, *history.Op) error) func(context.Context, *history.Op) error {
 	life := func(ctx context.Context) string {
 		r, err := m.Admin.Status(ctx, &ringdv1.StatusRequest{})
 		if err != nil {

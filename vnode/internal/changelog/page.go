@@ -245,15 +245,15 @@ func (c *pageBuilder) beginPass(t view.BucketType, incarnation uint64) {
 		return replica.ClassOf(e.Actor) != t.Class
 	})
 	switch scans := !c.hasPassed(c.log.floor); {
-	case at.Pass.Scans && at.Pass.Life != incarnation:
+	case at.Pass.Scans && at.Pass.Incarnation != incarnation:
 		// The scan of the objects began at another vnode, or before this one restarted or lost
 		// data. So the scan is only sure to deliver the writes that were merged both when it began
 		// and now. Lower the goal to those writes.
 		at.Pass.Goal = at.Pass.Goal.Meet(seen)
-		at.Pass.Life = incarnation
+		at.Pass.Incarnation = incarnation
 	case at.Pass.Scans:
-	case scans || !at.Pass.IsUnderWay() || at.Pass.Life != incarnation:
-		at.Pass = replica.Pass{Began: c.view.TimeOfDay.UnixMilli(), Goal: seen, Life: incarnation, Scans: scans}
+	case scans || !at.Pass.IsUnderWay() || at.Pass.Incarnation != incarnation:
+		at.Pass = replica.Pass{Began: c.view.TimeOfDay.UnixMilli(), Goal: seen, Incarnation: incarnation, Scans: scans}
 	}
 	at.Owner = c.view.Self
 	if at.At == 0 {

@@ -41,7 +41,7 @@ func (hs *Hints) List(m replica.Hints) (replica.HintsAnswer, error) {
 		lower = storage.Successor(hs.diskKey(m.Slot, m.After))
 	}
 	m.Limit = hs.batch.Limit(m.Limit)
-	answer := replica.HintsAnswer{Done: true, Own: hs.mergedAtOwner(m.Slot, m.Life)}
+	answer := replica.HintsAnswer{Done: true, Own: hs.mergedAtOwner(m.Slot, m.Incarnation)}
 	size := 0
 	var corrupt error
 	var corruptKey []byte
@@ -132,7 +132,7 @@ func (hs *Hints) Drop(m replica.DropHints) (answer replica.DropHintsAnswer, _ er
 		// IDs for further such writes. An actor's next write to a key must build on its previous
 		// write, and this hint may be the vnode's last copy of that write.
 		hs.history.RetireFallbackIfIn(h.Object.Context)
-		hs.recordDelivery(m.Slot, m.Life, h.Object.Context)
+		hs.recordDelivery(m.Slot, m.Incarnation, h.Object.Context)
 		if err := hs.remove(m.Slot, h.diskKey, h.size); err != nil {
 			return answer, err
 		}

@@ -35,14 +35,14 @@ func (f *fallback) write(name string) causal.Dot {
 }
 
 func (f *fallback) list(incarnation uint64) replica.HintsAnswer {
-	answer, err := f.hints.List(replica.Hints{Life: incarnation})
+	answer, err := f.hints.List(replica.Hints{Incarnation: incarnation})
 	f.Must(err)
 	return answer
 }
 
 // deliver reports that the owner has taken a hint in its incarnation 1, and returns how many hints were removed.
 func (f *fallback) deliver(h replica.Hint) int {
-	answer, err := f.hints.Drop(replica.DropHints{Life: 1, Keys: []replica.Key{h.Item.Key}, Versions: []uint64{h.Version}})
+	answer, err := f.hints.Drop(replica.DropHints{Incarnation: 1, Keys: []replica.Key{h.Item.Key}, Versions: []uint64{h.Version}})
 	f.Must(err)
 	f.Commit()
 	return answer.Dropped
@@ -75,7 +75,7 @@ func TestHintThatChangedDuringItsDeliveryStays(t *testing.T) {
 	f.Equal("removed after the next delivery", f.deliver(f.list(1).Hints[0]), 1)
 }
 
-func TestOwnerMayAddWritesToItsSeenOnlyInTheLifeThatTookThem(t *testing.T) {
+func TestOwnerMayAddWritesToItsSeenOnlyInTheIncarnationThatTookThem(t *testing.T) {
 	f := open(parttest.New(t))
 	f.write("a")
 	last := f.write("b")
@@ -83,8 +83,8 @@ func TestOwnerMayAddWritesToItsSeenOnlyInTheLifeThatTookThem(t *testing.T) {
 	f = open(f.Vnode)
 	f.Equal("before any delivery", f.list(2).Own.Covers(last), true)
 	f.deliver(f.list(1).Hints[0])
-	f.Equal("in the same life", f.list(1).Own.Covers(last), true)
-	f.Equal("in another life", f.list(2).Own.Covers(last), false)
+	f.Equal("in the same incarnation", f.list(1).Own.Covers(last), true)
+	f.Equal("in another incarnation", f.list(2).Own.Covers(last), false)
 	f.Restart()
 	f.Equal("after the fallback's restart", open(f.Vnode).list(1).Own.Covers(last), false)
 }
@@ -95,7 +95,7 @@ func TestCorruptHintIsGivenUp(t *testing.T) {
 	h, err := f.hints.Load(0, parttest.Key("a"))
 	f.Must(err)
 	f.Must(f.hints.Save(h, []byte("garbage")))
-	_, err = f.hints.List(replica.Hints{Life: 1})
+	_, err = f.hints.List(replica.Hints{Incarnation: 1})
 	f.Equal("error is corruption", records.IsCorrupt(err), true)
 	answer := f.list(1)
 	f.Equal("hints", len(answer.Hints), 1)

@@ -15,10 +15,10 @@ type PeerReport struct {
 	ClosedUpTo time.Time
 	IsComplete bool
 
-	// ComparedAt is the time of the anti-entropy session. Life is this vnode's incarnation at that
-	// time: a number that changes when it restarts or loses data.
-	ComparedAt time.Time
-	Life       uint64
+	// ComparedAt is the time of the anti-entropy session. Incarnation is this vnode's at that
+	// time. It changes when the vnode restarts or loses data.
+	ComparedAt  time.Time
+	Incarnation uint64
 	// OwnersChanged is the epoch of the latest change of the partition's owners, as of the anti-entropy session.
 	OwnersChanged ring.Epoch
 }

@@ -48,7 +48,7 @@ type Answer struct {
 // board from those of earlier runs of the member.
 func NewBoard(incarnation uint64) *Board {
 	return &Board{
-		stamp:     replica.FeedStamp{Life: incarnation},
+		stamp:     replica.FeedStamp{Incarnation: incarnation},
 		bySubject: make(map[replica.FeedSubject][]*waitingMember),
 	}
 }
@@ -64,7 +64,7 @@ func (b *Board) Await(now time.Time, from ring.MemberID, m replica.AwaitChanges,
 	if a.reply != nil {
 		b.answer(now, a)
 	}
-	if m.Heard.Life == b.stamp.Life {
+	if m.Heard.Incarnation == b.stamp.Incarnation {
 		maps.DeleteFunc(a.marks, func(_ replica.FeedMark, serial uint64) bool { return serial <= m.Heard.Serial })
 	}
 	b.setSubjects(a, m.Subjects)

@@ -39,7 +39,7 @@ func TestBoard(t *testing.T) {
 	note(3, "b", "c/")
 	wants("changes between two requests", first, 3)
 	wants("a lost answer", first, 3)
-	heard := wants("a stamp from before a restart", replica.FeedStamp{Life: 2, Serial: 1000}, 3)
+	heard := wants("a stamp from before a restart", replica.FeedStamp{Incarnation: 2, Serial: 1000}, 3)
 	note(3, "b", "c/")
 	heard = wants("a change while the answer was under way", heard, 3)
 	wants("no change", heard)

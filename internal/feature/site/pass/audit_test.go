@@ -153,7 +153,7 @@ func TestAMendLeavesWhatALinkHasBrought(t *testing.T) {
 	line := standby.link(third, standbyOf(third))
 	line.other.holds = func(m replica.Message) bool {
 		goal, ok := m.(replica.AdoptGoal)
-		return ok && goal.Life != 0
+		return ok && goal.Incarnation != 0
 	}
 	w.run()
 	line.cut()

@@ -54,17 +54,17 @@ func (c *comparison) comparePage() {
 		return
 	}
 	ask := replica.ListCell{
-		Cell:       c.id,
-		Life:       c.sourceIncarnation,
-		From:       c.from,
-		Limit:      c.s.config.PageKeys,
-		ValuesOnly: c.valuesOnly,
+		Cell:        c.id,
+		Incarnation: c.sourceIncarnation,
+		From:        c.from,
+		Limit:       c.s.config.PageKeys,
+		ValuesOnly:  c.valuesOnly,
 	}
 	c.p.list(ask, expect(c.end, func(ours replica.ListCellAnswer) {
 		if c.sourceIncarnation == 0 {
-			c.goal, c.sourceIncarnation = ours.Known, ours.Life
+			c.goal, c.sourceIncarnation = ours.Known, ours.Incarnation
 		}
-		ask.Life, ask.Unless = c.readerIncarnation, ours.Digest
+		ask.Incarnation, ask.Unless = c.readerIncarnation, ours.Digest
 		c.s.send(ask, expect(c.endThere, func(theirs replica.ListCellAnswer) {
 			if theirs.Digest != ours.Digest {
 				c.differs(ours, theirs)

@@ -39,12 +39,12 @@ func (f *cellSender) copyRange(c *comparison, from replica.Key, theirs replica.L
 	}
 	config := &f.s.config
 	ask := replica.ExportRange{
-		Cell:     f.id,
-		Life:     c.sourceIncarnation,
-		From:     from,
-		To:       theirs.Next,
-		Theirs:   theirs.Entries,
-		BytesMax: config.PageBytes,
+		Cell:        f.id,
+		Incarnation: c.sourceIncarnation,
+		From:        from,
+		To:          theirs.Next,
+		Theirs:      theirs.Entries,
+		BytesMax:    config.PageBytes,
 	}
 	f.p.askAnchor(ask, expect(c.end, func(a replica.ExportAnswer) {
 		var wait time.Duration
@@ -72,7 +72,7 @@ func (f *cellSender) copyRange(c *comparison, from replica.Key, theirs replica.L
 // value if it has already passed that key.
 func (f *cellSender) adoptCompared(goal replica.CellVectors) {
 	s, isLast := f.s, !f.lacksLog
-	ask := replica.AdoptGoal{Cell: f.id, Life: f.incarnation, Goal: goal}
+	ask := replica.AdoptGoal{Cell: f.id, Incarnation: f.incarnation, Goal: goal}
 	if isLast {
 		ask.Compared = s.withAnswer(causal.Vector{{Actor: s.site, Counter: uint64(max(1, s.now.Unix()))}})
 	}

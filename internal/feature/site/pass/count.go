@@ -98,7 +98,7 @@ func (c *cell) adopt(m replica.AdoptGoal, reply func(replica.Message)) {
 			reply(answer)
 			return
 		}
-		t.incarnation = a.Life
+		t.incarnation = a.Incarnation
 		t.isAwaited = t.isAwaited && !endsComparison
 		if s.config.Counts {
 			t.record(a.Compared.Get(s.marks.counted))
@@ -138,7 +138,7 @@ func (c *cell) count(pause time.Duration) {
 		t.record(mark.Counter)
 		t.isCounting = false
 		// Ignore errors: if the count is not stored, the next connection counts again.
-		c.p.askAnchor(replica.AdoptGoal{Cell: c.id, Life: t.incarnation, Compared: causal.Vector(nil).With(mark)},
+		c.p.askAnchor(replica.AdoptGoal{Cell: c.id, Incarnation: t.incarnation, Compared: causal.Vector(nil).With(mark)},
 			func(replica.Message) {})
 	})
 }

@@ -70,7 +70,7 @@ func TestForgottenDeletionInALargePartition(t *testing.T) {
 	}
 	probes := 0
 	for _, m := range line.requests {
-		if goal, ok := m.(replica.AdoptGoal); ok && goal.Life == 0 {
+		if goal, ok := m.(replica.AdoptGoal); ok && goal.Incarnation == 0 {
 			probes++
 		}
 	}

@@ -64,7 +64,7 @@ func remoteError(err *replica.Error) *replica.Error {
 func (f *cellSender) probe() {
 	s := f.s
 	s.send(replica.AdoptGoal{Cell: f.id}, expect(f.failThere, func(a replica.AdoptGoalAnswer) {
-		f.incarnation = a.Life
+		f.incarnation = a.Incarnation
 		f.mayAdopt = true
 		f.comparedAt = time.Time{}
 		// A comparison time in the future comes from a wrong clock. Treat the keys as never compared.
@@ -98,7 +98,7 @@ func (f *cellSender) advance() {
 	}
 	if f.mayAdopt && (!f.known.Dominates(f.reached) || f.s.now.Sub(f.adoptedAt) >= f.s.config.ProbeEvery) {
 		f.mayAdopt = false
-		f.s.send(replica.AdoptGoal{Cell: f.id, Life: f.incarnation, Goal: f.reached}, expect(f.failThere, f.confirm))
+		f.s.send(replica.AdoptGoal{Cell: f.id, Incarnation: f.incarnation, Goal: f.reached}, expect(f.failThere, f.confirm))
 	}
 	if !f.dueSince.IsZero() && !f.isReading && !f.lacksLog && len(f.pages) < cellPagesMax {
 		f.readLog()
@@ -155,7 +155,7 @@ func (f *cellSender) sendPage(a replica.ExportAnswer, then func(replica.Message)
 	}
 	s.windowKeys += keys
 	s.windowBytes += size
-	s.send(replica.Import{Cell: f.id, Life: f.incarnation, Items: a.Items, Known: a.Known, SourceLife: a.Life},
+	s.send(replica.Import{Cell: f.id, Incarnation: f.incarnation, Items: a.Items, Known: a.Known, SourceIncarnation: a.Incarnation},
 		func(m replica.Message) {
 			s.windowKeys -= keys
 			s.windowBytes -= size

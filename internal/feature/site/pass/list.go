@@ -35,7 +35,7 @@ func (p *partition) list(m replica.ListCell, then func(replica.Message)) {
 	others := slices.DeleteFunc(up, func(id ring.MemberID) bool { return id == anchor })
 	m.Unless = 0
 	p.ask(anchor, m, expect(fail, func(first replica.ListCellAnswer) {
-		m.Life = 0
+		m.Incarnation = 0
 		m.Unless = first.Digest
 		p.listOthers(others, m, fail, func(differing []replica.ListCellAnswer) {
 			page := joinPages(first, differing)

@@ -62,7 +62,7 @@ func forgotten(t *testing.T) (forgetful, stale, hub *site) {
 func TestStaleValueArrivesDuringTheFirstCopy(t *testing.T) {
 	forgetful, stale, hub := forgotten(t)
 	first := forgetful.link(hub, onlyFrom(forgetful))
-	first.holds = func(m replica.Message) bool { goal, _ := m.(replica.AdoptGoal); return goal.Life != 0 }
+	first.holds = func(m replica.Message) bool { goal, _ := m.(replica.AdoptGoal); return goal.Incarnation != 0 }
 	hub.run()
 	stale.link(hub)
 	hub.run()

@@ -75,7 +75,7 @@ func (c *cell) store(page replica.Import, reply func(replica.Message)) {
 		reply(replica.Failure{Err: refusal})
 		return
 	}
-	c.echoes.add(page.SourceLife, page.Items)
+	c.echoes.add(page.SourceIncarnation, page.Items)
 	waiting := len(up)
 	hasAnchor := false
 	isAnswered := false
@@ -98,7 +98,7 @@ func (c *cell) store(page replica.Import, reply func(replica.Message)) {
 	for _, id := range up {
 		m, isAnchor := page, id == c.p.anchor
 		if !isAnchor {
-			m.Life = 0 // skip the restart check, which only the owner that records progress needs
+			m.Incarnation = 0 // skip the restart check, which only the owner that records progress needs
 		}
 		c.p.ask(id, m, expect(refused, func(replica.TransferAnswer) {
 			needed--

@@ -35,12 +35,12 @@ func (c *cluster) write(w replica.Write) quorum.Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	owner := register.Owner{Known: causal.Known{Object: c.mu.objects[w.Key]}, Class: class}
-	p, m := register.Proposer{Life: 1, Now: time.Now(), OnceWindow: time.Hour, OnceMax: 10}, replica.Propose{Write: w}
+	p, m := register.Proposer{Incarnation: 1, Now: time.Now(), OnceWindow: time.Hour, OnceMax: 10}, replica.Propose{Write: w}
 	d := owner.Propose(p, m)
 	if d.Campaign != 0 {
 		owner.Object = d.Register
 		p.Campaign = d.Campaign
-		m.Won = replica.Campaign{Ballot: d.Campaign, Life: p.Life}
+		m.Won = replica.Campaign{Ballot: d.Campaign, Incarnation: p.Incarnation}
 		d = owner.Propose(p, m)
 	}
 	c.mu.objects[w.Key] = d.Register

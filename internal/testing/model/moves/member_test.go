@@ -23,7 +23,7 @@ func (r *run) stepMembers(s *state, emit emit) {
 			emit(stepDamage, m, 0, func(n *state) {
 				v := &n.m[m]
 				v.mem.object, v.mem.seen = object{}, 0
-				v.life++
+				v.incarnation++
 				n.wipes--
 			})
 		}
@@ -50,7 +50,7 @@ func (r *run) stepDrop(s *state, m uint8, emit emit) {
 func (r *run) restart(s *state, m uint8) {
 	v := &s.m[m]
 	v.mem, v.taken, v.sources, v.informed = v.dur, 0, 0, 0
-	v.life++
+	v.incarnation++
 	for w := range s.w {
 		s.w[w].over = s.w[w].over || (s.w[w].epoch > 0 && s.w[w].by == m)
 	}

@@ -17,7 +17,7 @@ type op struct {
 type message struct {
 	phase         phase
 	number, epoch uint8 // of the move, and of the sender's ring
-	life          uint8 // of the new owner, when the last comparison began
+	incarnation   uint8 // of the new owner, when the last comparison began
 	object        object
 	seen          set // the writes that the old owner had seen when the comparison began
 	seenBack      set // the same for the new owner
@@ -35,7 +35,7 @@ func (m message) request() replica.Message {
 	case fencing:
 		return replica.Fence{Move: uint64(m.number)}
 	default:
-		return replica.CompleteMove{Move: uint64(m.number), Life: uint64(m.life)}
+		return replica.CompleteMove{Move: uint64(m.number), Incarnation: uint64(m.incarnation)}
 	}
 }
 
@@ -72,14 +72,14 @@ func (r *run) enter(s *state, stage handoff.MoveStage) {
 	o := &s.op
 	o.stage = stage
 	move, _ := r.begun(s, o.number)
-	request, _ := stage.Request(move, uint64(o.life))
+	request, _ := stage.Request(move, uint64(o.incarnation))
 	switch m := request.Message.(type) {
 	case replica.BeginMove:
 		o.phase, o.number = beginning, uint8(m.Move)
 	case replica.Fence:
 		o.phase, o.number = fencing, uint8(m.Move)
 	case replica.CompleteMove:
-		o.phase, o.number, o.life = completing, uint8(m.Move), uint8(m.Life)
+		o.phase, o.number, o.incarnation = completing, uint8(m.Move), uint8(m.Incarnation)
 	}
 	switch {
 	case stage == handoff.MoveStreaming, stage == handoff.MoveClosing && !r.closing, stage == handoff.MoveCompleting && !r.complete:
@@ -87,7 +87,7 @@ func (r *run) enter(s *state, stage handoff.MoveStage) {
 	case stage.Compares():
 		o.phase = comparing
 	case stage == handoff.MoveFinished:
-		o.phase, o.life = finished, 0
+		o.phase, o.incarnation = finished, 0
 	}
 }
 
@@ -204,7 +204,7 @@ func (r *run) stepCompare(s *state, emit emit) {
 	}
 	emit("the two are compared", 0, 0, func(n *state) {
 		x, y := a.dur, b.dur
-		n.op.life, n.op.seen, n.op.seenBack = b.life, x.seen, y.seen
+		n.op.incarnation, n.op.seen, n.op.seenBack = b.incarnation, x.seen, y.seen
 		n.op.fromIncomplete = x.incomplete && r.wholeOnly
 		lacks := lacking[x.object.index()][x.seen][y.object.index()][y.seen]
 		if lacks[0] {

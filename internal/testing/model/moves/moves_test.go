@@ -37,12 +37,12 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{"an owner that lost data hands nothing over", "lost stores", func(r *rules) { r.wholeOnly = false }},
 		{"CompleteMove comes before the proposal", "crash of the new owner", func(r *rules) { r.complete = false }},
 		{"CompleteMove is durable", "crash of the new owner", func(r *rules) { r.completeDurable = false }},
-		{"CompleteMove is bound to the life", "damage", func(r *rules) { r.completeLife = false }},
+		{"CompleteMove is bound to the incarnation", "damage", func(r *rules) { r.completeIncarnation = false }},
 		{"an owner serves only a slot that it has taken", "lost stores", func(r *rules) { r.statusCheck = false }},
 		{"the slot was taken by the move that the ring names", "rebuild after a cancelled move", func(r *rules) { r.arrivalNumber = false }},
 		{"the log refuses a move that is not under way", "again", func(r *rules) { r.logNumber = false }},
 		{"a late BeginMove is refused", "again", func(r *rules) { r.beginNumber = false }},
-		{"a late AddSeen is refused", "again", func(r *rules) { r.addSeenLife = false }},
+		{"a late AddSeen is refused", "again", func(r *rules) { r.addSeenIncarnation = false }},
 		{"the new owner begins with nothing seen", "back", func(r *rules) { r.dropSeen = false }},
 		{"the new owner answers once its ring says so", "reads", func(r *rules) { r.ringKnown = false }},
 		{"rebuild: others refuse messages of older rings", "rebuild", func(r *rules) { r.epochCheck = false }},
@@ -70,7 +70,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 
 // TestWhatIsNotNeeded shows that the model finds no violation without either of two rules. The new owner drops its
 // leftovers only for the sake of the stream's cursor: a comparison would replace outdated objects anyway.
-// CompleteMove names its move only for clarity: another move would have changed the life.
+// CompleteMove names its move only for clarity: another move would have changed the incarnation.
 func TestWhatIsNotNeeded(t *testing.T) {
 	for _, name := range []string{"again", "damage"} {
 		for i, take := range []func(*rules){func(r *rules) { r.drop = false }, func(r *rules) { r.completeNumber = false }} {

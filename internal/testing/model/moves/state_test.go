@@ -15,29 +15,29 @@ const others = set(1<<memberX | 1<<memberY)
 
 // rules are the protections that can be taken out one at a time.
 type rules struct {
-	fence           bool // the old owner stops serving before the last comparison
-	fenceDurable    bool // the fence outlasts a restart
-	fenceKept       bool // the fence stays until the log has decided
-	fenceOfLost     bool // an owner that lost its store counts as fenced
-	closing         bool // the two vnodes are compared after the fence
-	wholeOnly       bool // an owner that lost data hands nothing over
-	complete        bool // the new owner gets CompleteMove before the end of the move is proposed
-	completeDurable bool // the new owner answers CompleteMove only after a sync
-	completeNumber  bool // the new owner refuses a CompleteMove of another move
-	completeLife    bool // the new owner refuses a CompleteMove of another life
-	statusCheck     bool // an owner serves only if its status says that it has taken the slot
-	arrivalNumber   bool // the status has to name the same move as the ring
-	logNumber       bool // the log refuses a move that is not under way
-	beginNumber     bool // the new owner refuses to begin a move that is not under way
-	addSeenLife     bool // a vnode refuses an AddSeen of another life
-	drop            bool // the new owner first drops its object and forgets the writes that it has seen
-	dropSeen        bool // the new owner first forgets the writes that it has seen
-	ringKnown       bool // the new owner serves only once its own ring gives it the slot
-	epochCheck      bool // the other owners refuse messages of older rings
-	epochDurable    bool // the other owners remember their ring after a restart
-	informed        bool // a rebuilt owner takes writes only once the other owners know of the rebuild
-	sources         bool // a rebuilt owner answers reads only once it has the data of enough other owners
-	catchUp         bool // the owner of a fourth or fifth slot gets the data of the other owners too
+	fence               bool // the old owner stops serving before the last comparison
+	fenceDurable        bool // the fence outlasts a restart
+	fenceKept           bool // the fence stays until the log has decided
+	fenceOfLost         bool // an owner that lost its store counts as fenced
+	closing             bool // the two vnodes are compared after the fence
+	wholeOnly           bool // an owner that lost data hands nothing over
+	complete            bool // the new owner gets CompleteMove before the end of the move is proposed
+	completeDurable     bool // the new owner answers CompleteMove only after a sync
+	completeNumber      bool // the new owner refuses a CompleteMove of another move
+	completeIncarnation bool // the new owner refuses a CompleteMove of another incarnation
+	statusCheck         bool // an owner serves only if its status says that it has taken the slot
+	arrivalNumber       bool // the status has to name the same move as the ring
+	logNumber           bool // the log refuses a move that is not under way
+	beginNumber         bool // the new owner refuses to begin a move that is not under way
+	addSeenIncarnation  bool // a vnode refuses an AddSeen of another incarnation
+	drop                bool // the new owner first drops its object and forgets the writes that it has seen
+	dropSeen            bool // the new owner first forgets the writes that it has seen
+	ringKnown           bool // the new owner serves only once its own ring gives it the slot
+	epochCheck          bool // the other owners refuse messages of older rings
+	epochDurable        bool // the other owners remember their ring after a restart
+	informed            bool // a rebuilt owner takes writes only once the other owners know of the rebuild
+	sources             bool // a rebuilt owner answers reads only once it has the data of enough other owners
+	catchUp             bool // the owner of a fourth or fifth slot gets the data of the other owners too
 }
 
 var allRules = rules{
@@ -56,12 +56,12 @@ type disk struct {
 // member is the state of one member. A crash does not change its view, because a member saves the cluster state
 // before it acts on it.
 type member struct {
-	mem, dur disk  // the current state, and the state at the last sync
-	taken    set   // writes taken and not yet acknowledged
-	view     uint8 // the entry of the log that it knows
-	life     uint8
-	sources  set // the owners that this member was compared with since it became incomplete
-	informed set // the owners that are known to refuse rings from before the rebuild
+	mem, dur    disk  // the current state, and the state at the last sync
+	taken       set   // writes taken and not yet acknowledged
+	view        uint8 // the entry of the log that it knows
+	incarnation uint8
+	sources     set // the owners that this member was compared with since it became incomplete
+	informed    set // the owners that are known to refuse rings from before the rebuild
 }
 
 func (m *member) synced() bool { return m.mem == m.dur }

@@ -96,7 +96,7 @@ func (r *run) take(s *state, m message) bool {
 	case replica.Transfer:
 		s.receive(to, m.object)
 	case replica.AddSeen:
-		if ok = m.life == v.life || !r.addSeenLife; ok {
+		if ok = m.incarnation == v.incarnation || !r.addSeenIncarnation; ok {
 			v.mem.seen |= m.seen
 		}
 	case replica.Fence:
@@ -104,13 +104,13 @@ func (r *run) take(s *state, m message) bool {
 			return ok
 		}
 	case replica.CompleteMove:
-		if !r.completeLife {
-			request.Life = uint64(v.life)
+		if !r.completeIncarnation {
+			request.Incarnation = uint64(v.incarnation)
 		}
 		if !r.completeNumber {
 			request.Move = role.Move.Number
 		}
-		change, ok = status.CompleteMove(uint64(v.life), request)
+		change, ok = status.CompleteMove(uint64(v.incarnation), request)
 	}
 	if ok {
 		r.change(s, to, change)
@@ -132,7 +132,7 @@ func (r *run) change(s *state, m uint8, c vnode.SlotChange) {
 			v.mem.seen = 0
 		}
 		v.mem.incomplete, v.sources, v.informed = false, 0, 0
-		v.life++
+		v.incarnation++
 	}
 	if c.LacksData {
 		v.mem.incomplete, v.sources = true, 0

@@ -102,12 +102,12 @@ func (m model) write(s *state, owner int, w replica.Write) outcome {
 
 func writeStrict(s *state, w replica.Write) outcome {
 	owner := register.Owner{Known: causal.Known{Object: s.object(0)}, Class: 1}
-	p := register.Proposer{Life: 1, Now: now, OnceWindow: time.Hour, OnceMax: 1}
+	p := register.Proposer{Incarnation: 1, Now: now, OnceWindow: time.Hour, OnceMax: 1}
 	d := owner.Propose(p, replica.Propose{Write: w})
 	if d.Campaign != 0 {
 		owner.Object = d.Register
 		p.Campaign = d.Campaign
-		d = owner.Propose(p, replica.Propose{Write: w, Won: replica.Campaign{Ballot: d.Campaign, Life: p.Life}})
+		d = owner.Propose(p, replica.Propose{Write: w, Won: replica.Campaign{Ballot: d.Campaign, Incarnation: p.Incarnation}})
 	}
 	if w.Request == idOf(0) && d.Version > owner.Object.Ballots().Accepted {
 		s.effects++

@@ -152,7 +152,7 @@ func (r *run) deliver(s *state, f *flow, n int) {
 		p.known = r.exported(s, l.source, f.cell)
 	}
 	r.importPage(s, l.reader, p)
-	if r.hasEchoes && !p.isOfEndedLife {
+	if r.hasEchoes && !p.isOfEndedIncarnation {
 		s.vnodes[l.reader].echo = echo{l.source, p.key, p.object}
 	}
 	f.pages[n] = page{isUnderWay: true, isStored: true, endsLog: p.endsLog, known: f.pages[n].known}

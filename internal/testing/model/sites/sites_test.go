@@ -15,21 +15,21 @@ var large = flag.Bool("large", false, "also explore the scenarios that take minu
 type rule string
 
 const (
-	onlyGoalsAdvance    rule = "1 only the goal of a whole pass advances imported"
-	goalComesFirst      rule = "2 a comparing pass takes its goal before its first page"
-	goalsStayInCell     rule = "3 a goal counts for its cell alone"
-	goalsRelay          rule = "4 a goal has the source's imports"
-	forgetOnlyCovered   rule = "5 a tombstone stays until known covers it"
-	pagesVouch          rule = "6 a page removes what its source knows and lacks"
-	pageAndVectorAtOnce rule = "7 a page has the known of the moment in which it was read"
-	comparisonsRecur    rule = "8 cells are compared again and again"
-	lossEmptiesImported rule = "9 imported goes with lost data"
-	readerLifeEndsPass  rule = "10 a pass is for one life of the reader"
-	sourceLifeEndsPass  rule = "11 a comparing pass is for one life of the source"
+	onlyGoalsAdvance          rule = "1 only the goal of a whole pass advances imported"
+	goalComesFirst            rule = "2 a comparing pass takes its goal before its first page"
+	goalsStayInCell           rule = "3 a goal counts for its cell alone"
+	goalsRelay                rule = "4 a goal has the source's imports"
+	forgetOnlyCovered         rule = "5 a tombstone stays until known covers it"
+	pagesVouch                rule = "6 a page removes what its source knows and lacks"
+	pageAndVectorAtOnce       rule = "7 a page has the known of the moment in which it was read"
+	comparisonsRecur          rule = "8 cells are compared again and again"
+	lossEmptiesImported       rule = "9 imported goes with lost data"
+	readerIncarnationEndsPass rule = "10 a pass is for one incarnation of the reader"
+	sourceIncarnationEndsPass rule = "11 a comparing pass is for one incarnation of the source"
 
 	goalAtLogsEnd            rule = "only the page that ends the log has a goal"
 	goalsWaitForEarlierPages rule = "a goal waits for all earlier pages"
-	echoesEndWithLife        rule = "an echo is left out only for the life that sent it"
+	echoesEndWithIncarnation rule = "an echo is left out only for the incarnation that sent it"
 	importsStayOutOfSeen     rule = "imports stay out of seen, which all types share"
 	countersKeepTombstones   rule = "counters keep their tombstones"
 	digestsHaveTombstones    rule = "digests have the dots of tombstones"
@@ -60,11 +60,11 @@ func TestEachRuleIsNeeded(t *testing.T) {
 		{pageAndVectorAtOnce, strays, errLost},
 		{comparisonsRecur, mesh, explore.ErrStuck},
 		{lossEmptiesImported, loss, errLost},
-		{readerLifeEndsPass, loss, errLost},
-		{sourceLifeEndsPass, loss, errLost},
+		{readerIncarnationEndsPass, loss, errLost},
+		{sourceIncarnationEndsPass, loss, errLost},
 		{goalAtLogsEnd, pages, errLost},
 		{goalsWaitForEarlierPages, pages, errLost},
-		{echoesEndWithLife, loss, errLost},
+		{echoesEndWithIncarnation, loss, errLost},
 		{importsStayOutOfSeen, types, errLost},
 		{countersKeepTombstones, counters, explore.ErrStuck},
 		{digestsHaveTombstones, counters, explore.ErrStuck},

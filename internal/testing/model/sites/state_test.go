@@ -67,7 +67,7 @@ type flow struct {
 	link  uint8
 	cell  keySet
 	stage stage
-	// These say that a life has ended since the flow began.
+	// These say that an incarnation has ended since the flow began.
 	readerHasEnded, sourceHasEnded bool
 	// told is the position in the log. reached is the goal that the reader may adopt, in a comparing pass only at its end.
 	told, reached vectors
@@ -90,11 +90,11 @@ const (
 // page has one key at most.
 type page struct {
 	isUnderWay, isStored, hasItem, endsLog bool
-	// isOfEndedLife says that the source has lost its data since.
-	isOfEndedLife bool
-	key           uint8
-	object        object
-	known         vectors
+	// isOfEndedIncarnation says that the source has lost its data since.
+	isOfEndedIncarnation bool
+	key                  uint8
+	object               object
+	known                vectors
 }
 
 // stray is a copy of a page that may reach any owner of a site, at any time.

@@ -122,7 +122,7 @@ func (r *run) mayForget(s *state, v, key uint8) bool {
 	return true
 }
 
-// lose empties a vnode, which begins a new life with a new actor.
+// lose empties a vnode, which begins a new incarnation with a new actor.
 func (r *run) lose(s *state, v uint8) {
 	imported := s.vnodes[v].imported
 	if r.keeps(lossEmptiesImported) {
@@ -131,15 +131,15 @@ func (r *run) lose(s *state, v uint8) {
 	s.hasLost, s.vnodes[v] = true, vnode{seen: entryOf(v, 0) | entryOf(v, 1), imported: imported}
 	for i := range s.flows {
 		if f := &s.flows[i]; f.stage != 0 {
-			f.readerHasEnded = r.links[f.link].reader == v && r.keeps(readerLifeEndsPass)
-			f.sourceHasEnded = r.links[f.link].source == v && r.keeps(sourceLifeEndsPass) && f.stage != following
+			f.readerHasEnded = r.links[f.link].reader == v && r.keeps(readerIncarnationEndsPass)
+			f.sourceHasEnded = r.links[f.link].source == v && r.keeps(sourceIncarnationEndsPass) && f.stage != following
 			for n := range f.pages {
-				f.pages[n].isOfEndedLife = f.pages[n].hasItem && r.links[f.link].source == v
+				f.pages[n].isOfEndedIncarnation = f.pages[n].hasItem && r.links[f.link].source == v
 			}
 		}
 	}
 	for i := range s.vnodes {
-		if s.vnodes[i].echo.from == v && r.keeps(echoesEndWithLife) {
+		if s.vnodes[i].echo.from == v && r.keeps(echoesEndWithIncarnation) {
 			s.vnodes[i].echo = echo{}
 		}
 	}

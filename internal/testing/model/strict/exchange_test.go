@@ -18,8 +18,8 @@ type exchange struct {
 
 // side is one of the vnodes of an exchange, as it was at the beginning.
 type side struct {
-	member, life, seen uint8
-	isComplete         bool
+	member, incarnation, seen uint8
+	isComplete                bool
 	// lacks is the object on its way to this side, or 0.
 	lacks index
 	// isTold says that this side has got its AddSeen.
@@ -112,7 +112,7 @@ func (r *run) compare(s *state, a, b uint8) exchange {
 	x := exchange{view: max(s.m[a].view, s.m[b].view)}
 	for i, m := range [2]uint8{a, b} {
 		r.withdrawOffer(&s.m[m])
-		x.sides[i] = side{member: m, life: s.m[m].life, seen: s.m[m].mem.seen, isComplete: !s.m[m].mem.incomplete, lacks: lacks[i]}
+		x.sides[i] = side{member: m, incarnation: s.m[m].incarnation, seen: s.m[m].mem.seen, isComplete: !s.m[m].mem.incomplete, lacks: lacks[i]}
 	}
 	return x
 }
@@ -128,7 +128,7 @@ func (r *run) finish(s *state, x exchange) {
 // addSeen ends an exchange at one side, as partition.addSeen does.
 func (r *run) addSeen(s *state, to, from side) {
 	v := &s.m[to.member]
-	if v.life == to.life {
+	if v.incarnation == to.incarnation {
 		r.raiseSeen(&v.mem, r.seens.at(from.seen))
 		if r.reapers.has(to.member) && from.seen != 0 {
 			v.peers[from.member] = r.peers.add(peer{from.seen, from.isComplete})

@@ -43,10 +43,10 @@ func (r *run) stepFaults(s *state, emit emit) {
 func (r *run) restart(s *state, who uint8) {
 	v := &s.m[who]
 	shared := v.shared
-	if v.mem, v.volatile = v.dur, (volatile{}); !r.keeps(sharedTermForOneLife) {
+	if v.mem, v.volatile = v.dur, (volatile{}); !r.keeps(sharedTermForOneIncarnation) {
 		v.shared = shared
 	}
-	v.life++
+	v.incarnation++
 	for c, call := range r.calls {
 		if call.at == who {
 			s.ops[c] = 0
@@ -70,7 +70,7 @@ func (r *run) restore(s *state, who uint8) {
 			answer = replica.RestoreAnswer{Unrestored: &replica.Head{Bad: true}}
 		} else if ok {
 			v.mem.object, v.mem.seen = 0, r.seens.add(causal.Ballots{Promised: r.seens.at(v.mem.seen).Promised})
-			v.life, v.campaign = v.life+1, 0
+			v.incarnation, v.campaign = v.incarnation+1, 0
 			r.outdatePeers(v)
 			if m.Object != nil {
 				r.receive(&v.mem, r.objects.add(decode(m.Object)))

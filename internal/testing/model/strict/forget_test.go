@@ -68,7 +68,7 @@ func (r *run) seenByAll(s *state, m uint8) (closed, merged causal.Ballot) {
 	return closed, merged
 }
 
-// outdatePeers notes that a vnode's life or the owners have changed since its last exchanges.
+// outdatePeers notes that a vnode's incarnation or the owners have changed since its last exchanges.
 func (r *run) outdatePeers(v *member) {
 	for i, p := range v.peers {
 		v.peers[i] = r.peers.add(peer{seen: r.peers.at(p).seen})

@@ -12,8 +12,8 @@ func (r *run) proposeOrOffer(o register.Owner, p register.Proposer, shared regis
 	if !r.isNew && !r.isShared {
 		return o.Propose(p, m), shared
 	}
-	if !r.keeps(sharedTermForOneLife) && shared.IsWon {
-		shared.Campaign.Life = p.Life
+	if !r.keeps(sharedTermForOneIncarnation) && shared.IsWon {
+		shared.Campaign.Incarnation = p.Incarnation
 	}
 	d, shared := o.ProposeOrOffer(p, shared, m)
 	if b := d.Register.Ballots(); !r.keeps(offerHasItsOwnBallot) && m.Won.Ballot != 0 && !o.Object.HasVote() && b.Accepted == m.Won.Ballot+2 {
@@ -35,7 +35,7 @@ func (r *run) stepSharing(s *state, emit emit) {
 		}
 		otherKey := register.Owner{Known: r.known(vnodeRecord{seen: v.mem.seen}), Class: r.n, Owners: r.ownersForOffers(v.view)}
 		write := replica.Propose{Write: replica.Write{Request: causal.RequestID{1}}}
-		d, shared := otherKey.ProposeOrOffer(register.Proposer{Life: uint64(r.lifeOf(s, m))}, r.sharedTerms.at(v.shared), write)
+		d, shared := otherKey.ProposeOrOffer(register.Proposer{Incarnation: uint64(r.incarnationOf(s, m))}, r.sharedTerms.at(v.shared), write)
 		if shared.IsWon || !register.IsShared(d.Campaign) {
 			continue
 		}

@@ -11,7 +11,7 @@ const (
 	ownPromiseIsDurable
 	ownVoteIsDurable
 	readIsDurable
-	leaderForOneLife
+	leaderForOneIncarnation
 	slotInTerm
 	readNeedsMajority
 	refusalNeedsMajority
@@ -43,7 +43,7 @@ const (
 	offerNeedsNoRecord
 	offerHasItsOwnBallot
 	comparisonWithdrawsOffers
-	sharedTermForOneLife
+	sharedTermForOneIncarnation
 	majorityKnowsSharedTerm
 
 	addedOwnerCatchesUp

@@ -62,8 +62,8 @@ type member struct {
 	// mem is what the vnode works with, and dur is what a crash leaves of that.
 	mem, dur disk
 	volatile
-	life uint8
-	view uint8 // the agreed state that the member knows
+	incarnation uint8
+	view        uint8 // the agreed state that the member knows
 }
 
 // disk is what a vnode stores.
@@ -86,7 +86,7 @@ type volatile struct {
 // peer is what a vnode has learned of another owner in an exchange.
 type peer struct {
 	seen uint8
-	// isCurrent says that the other owner was complete, and that neither this vnode's life nor the owners have changed.
+	// isCurrent says that the other owner was complete, and that neither this vnode's incarnation nor the owners have changed.
 	isCurrent bool
 }
 

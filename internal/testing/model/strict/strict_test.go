@@ -45,7 +45,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{ownPromiseIsDurable, "the own promise is durable before the proposal", "crash of a candidate"},
 		{ownVoteIsDurable, "the own vote counts once it is durable", "crash of the leader"},
 		{readIsDurable, "a read reports only what is durable", "crash and read"},
-		{leaderForOneLife, "a vnode leads only in the life in which it won", "crash of the leader"},
+		{leaderForOneIncarnation, "a vnode leads only in the incarnation in which it won", "crash of the leader"},
 		{slotInTerm, "a term has the slot of its leader", "two candidates"},
 		{readNeedsMajority, "a read needs a majority", "read"},
 		{refusalNeedsMajority, "a failed condition needs a majority", "former leader"},
@@ -75,7 +75,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{offerNeedsNoRecord, "an owner with a record refuses an offer", "offer for a key that the first owner has missed"},
 		{offerHasItsOwnBallot, "a campaign leaves the ballot of the offer out", "offer and a second write"},
 		{comparisonWithdrawsOffers, "a comparison withdraws open offers", "offer and a lost vote"},
-		{sharedTermForOneLife, "a shared term is used in one life", "offer and a crash"},
+		{sharedTermForOneIncarnation, "a shared term is used in one incarnation", "offer and a crash"},
 		{majorityKnowsSharedTerm, "a majority closes the terms before a shared one", "offer and a lost store"},
 
 		{fence, "the owner that fills a new slot is fenced", "1 to 3"},

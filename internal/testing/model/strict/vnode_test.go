@@ -25,8 +25,8 @@ func (r *run) known(h vnodeRecord) causal.Known {
 // vnodeInput is all that the answer to an admitted request depends on.
 type vnodeInput struct {
 	vnodeRecord
-	body                                 index
-	campaign, shared, slot, life, owners uint8
+	body                                        index
+	campaign, shared, slot, incarnation, owners uint8
 }
 
 type vnodeOutput struct {
@@ -84,16 +84,16 @@ func (r *run) handle(s *state, m message) vnodeOutput {
 	if !r.serves(s, m.to, m.view, r.bodies.at(m.body)) {
 		return vnodeOutput{object: v.mem.object, campaign: v.campaign, shared: v.shared, now: r.handled.get(vnodeInput{}, r.refusal).now}
 	}
-	in := vnodeInput{v.mem.holding(), m.body, v.campaign, v.shared, uint8(r.role(s, m.to).Slot), r.lifeOf(s, m.to), uint8(r.ownersForOffers(v.view))}
+	in := vnodeInput{v.mem.holding(), m.body, v.campaign, v.shared, uint8(r.role(s, m.to).Slot), r.incarnationOf(s, m.to), uint8(r.ownersForOffers(v.view))}
 	return r.handled.get(in, func() vnodeOutput { return r.decide(in) })
 }
 
-// lifeOf returns the number that names the present life of member m.
-func (r *run) lifeOf(s *state, m uint8) uint8 {
-	if !r.keeps(leaderForOneLife) {
+// incarnationOf returns the number that names the present incarnation of member m.
+func (r *run) incarnationOf(s *state, m uint8) uint8 {
+	if !r.keeps(leaderForOneIncarnation) {
 		return m<<4 + 1
 	}
-	return m<<4 + 1 + s.m[m].life
+	return m<<4 + 1 + s.m[m].incarnation
 }
 
 func (r *run) refusal() vnodeOutput { return vnodeOutput{now: r.bodies.add(refused)} }
@@ -143,7 +143,7 @@ func (r *run) decide(in vnodeInput) vnodeOutput {
 }
 
 func (r *run) propose(in vnodeInput, owner register.Owner, m replica.Propose) vnodeOutput {
-	p := register.Proposer{Slot: int(in.slot), Life: uint64(in.life), Campaign: r.ballots.at(in.campaign), Now: now}
+	p := register.Proposer{Slot: int(in.slot), Incarnation: uint64(in.incarnation), Campaign: r.ballots.at(in.campaign), Now: now}
 	switch {
 	case !r.keeps(slotInTerm):
 		p.Slot = 0
@@ -160,11 +160,11 @@ func (r *run) propose(in vnodeInput, owner register.Owner, m replica.Propose) vn
 		afterSync: r.bodies.add(replica.Committed{}),
 	}
 	if ballot := d.Offer.Ballots().Accepted; ballot != 0 {
-		out.now = r.bodies.add(replica.Proposed{Object: encode(d.Offer), Ballot: ballot, Version: ballot, Offer: replica.Campaign{Ballot: d.Campaign, Life: p.Life}})
+		out.now = r.bodies.add(replica.Proposed{Object: encode(d.Offer), Ballot: ballot, Version: ballot, Offer: replica.Campaign{Ballot: d.Campaign, Incarnation: p.Incarnation}})
 		return out
 	}
 	if d.Campaign != 0 {
-		out.isCampaign, out.now = d.Campaign != p.Campaign, r.bodies.add(replica.Campaign{Ballot: d.Campaign, Life: p.Life})
+		out.isCampaign, out.now = d.Campaign != p.Campaign, r.bodies.add(replica.Campaign{Ballot: d.Campaign, Incarnation: p.Incarnation})
 		out.isEarly = !r.keeps(ownPromiseIsDurable)
 		return out
 	}

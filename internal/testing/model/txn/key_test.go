@@ -42,10 +42,10 @@ func (k key) ledger() txn.Ledger {
 func (k key) write(w replica.Write) (key, quorum.Result) {
 	seen := causal.Ballots{Accepted: k.merged, Promised: k.merged}.Vector(class)
 	owner := register.Owner{Known: causal.Known{Object: k.object, Seen: seen}, Class: class}
-	p, m := register.Proposer{Life: 1, Now: timeOfDay, OnceWindow: time.Hour, OnceMax: 2}, replica.Propose{Write: w}
+	p, m := register.Proposer{Incarnation: 1, Now: timeOfDay, OnceWindow: time.Hour, OnceMax: 2}, replica.Propose{Write: w}
 	d := owner.Propose(p, m)
 	if d.Campaign != 0 {
-		owner.Object, p.Campaign, m.Won = d.Register, d.Campaign, replica.Campaign{Ballot: d.Campaign, Life: p.Life}
+		owner.Object, p.Campaign, m.Won = d.Register, d.Campaign, replica.Campaign{Ballot: d.Campaign, Incarnation: p.Incarnation}
 		d = owner.Propose(p, m)
 	}
 	if k.object = d.Register; d.Refusal != nil {
