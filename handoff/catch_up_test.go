@@ -87,9 +87,9 @@ func TestFullKeyLogCostsAThrottledScan(t *testing.T) {
 		t.Errorf("the log has %d records of 64 changes each", n)
 	}
 	var throttle hesitant
-	config := c.exchangeConfig("A", "B")
+	config := c.sessionConfig("A", "B")
 	config.Sending.Throttle = &throttle
-	x := handoff.NewExchange(config)
+	x := handoff.NewSession(config)
 	wantSame(t, "error", c.run(c.host("A"), x), "<nil>")
 	wantSame(t, "sent, entries", []int{x.Progress().Done, c.host("A").entries(), c.host("B").entries()}, "[500 0 0]")
 	if pages := c.timesAsked("ScanVersions") / 2; pages == 0 || throttle.asked < 2*pages || int64(throttle.let) <= x.Progress().Bytes {
@@ -127,7 +127,7 @@ func TestLostRecordIsNoDeletion(t *testing.T) {
 		for i := range 10 {
 			a.vanish(dataKeyOf(key(fmt.Sprintf("k%04d", i))))
 		}
-		_, err := c.exchange("A", "B")
+		_, err := c.session("A", "B")
 		wantSame(t, "error", err.Kind, replica.KindAborted)
 		wantSame(t, "losses reported", a.noticed(vnode.NoticeReadFailed), 1)
 		wantSame(t, "values at B", len(c.values("B", "k0003")), 1)
@@ -140,9 +140,9 @@ func TestRebuildStreamsInKeyOrderAndResumes(t *testing.T) {
 	c := crowdedCluster(t)
 	c.host("B").wipe()
 	var sent []string
-	config := c.exchangeConfig("B", "A")
+	config := c.sessionConfig("B", "A")
 	config.Sending.TableMax = 16 // each page is stored at once
-	x := handoff.NewExchange(config)
+	x := handoff.NewSession(config)
 	isInterrupted := false
 	c.intercept = func(_ *host, m replica.Message) replica.Message {
 		transfer, _ := m.(replica.Transfer)
@@ -169,12 +169,12 @@ func TestRebuildStreamsInKeyOrderAndResumes(t *testing.T) {
 	c.wantScans("C:1")
 }
 
-func TestDropDoesNotWaitForAnExchange(t *testing.T) {
+func TestDropDoesNotWaitForASession(t *testing.T) {
 	c := sparseCluster(t, 20)
 	a := c.host("A")
-	a.ask(c.host("C"), false, replica.BeginExchange{})
+	a.ask(c.host("C"), false, replica.BeginSession{})
 	drop := handoff.NewDrop(handoff.DropConfig{
-		Type: "default", Bucket: "b", Owners: c.ring.Owners(part), Exchange: c.exchangeConfig("A", "B"),
+		Type: "default", Bucket: "b", Owners: c.ring.Owners(part), Session: c.sessionConfig("A", "B"),
 		Up: func(id ring.MemberID) bool { return id != c.host("C").id },
 	})
 	wantSame(t, "error", c.run(a, drop), "<nil>")
@@ -188,9 +188,9 @@ func TestFormerOwnerUnderLoadNeedsNoScan(t *testing.T) {
 	c := crowdedCluster(t)
 	c.miss(100)
 	c.put("B", "only at B", "v", nil)
-	config := c.exchangeConfig("B", "A")
+	config := c.sessionConfig("B", "A")
 	config.Former = true
-	x := handoff.NewExchange(config)
+	x := handoff.NewSession(config)
 	wantSame(t, "error", c.run(c.host("B"), x), "<nil>")
 	wantSame(t, "agreed, sent, pages in key order", []any{x.Agreed(), x.Progress().Done, c.timesAsked("ScanVersions")}, "[true 1 0]")
 	c.wantScans("")

@@ -201,7 +201,7 @@ func TestCopyGivesWayToASlot(t *testing.T) {
 	c.endMove(m, false)
 	c.wantCopy("F", "k", "v")
 	old := c.host("C")
-	if _, err := c.exchange("A", "C"); err == nil {
+	if _, err := c.session("A", "C"); err == nil {
 		t.Fatal("a copy began over what is left of a slot")
 	}
 	if a, ok := old.ask(old, false, replica.DropLeftovers{Fence: m.Number}).(replica.DropLeftoversAnswer); !ok {

@@ -2,7 +2,7 @@
 // an [Op]:
 //
 //   - [Delivery] gives an owner the hints that a fallback kept for it (hinted handoff).
-//   - [Exchange] compares two owners of a partition, and sends each what it lacks (an anti-entropy session).
+//   - [Session] compares two owners of a partition, and sends each what it lacks (anti-entropy).
 //   - [Move] brings the data of a slot to its new owner.
 //   - [Restore] replaces a corrupt record by what the other owners have.
 //   - [Salvage] gives an owner objects that were found on the disk of a former member.

@@ -32,12 +32,12 @@ type Drop struct {
 	empty   int
 	refusal *replica.Error
 
-	stage    bucketDropStage
-	waiting  int       // owners that have not finished the stage
-	peers    []int     // the replica slots still to run anti-entropy with the owner of d.slots[0]
-	exchange *Exchange // in progress, or nil
-	tick     time.Time // when the anti-entropy session needs its next Tick event
-	err      *replica.Error
+	stage   bucketDropStage
+	waiting int       // owners that have not finished the stage
+	peers   []int     // the replica slots still to run anti-entropy with the owner of d.slots[0]
+	session *Session  // in progress, or nil
+	tick    time.Time // when the anti-entropy session needs its next Tick event
+	err     *replica.Error
 }
 
 // DropConfig says what a Drop removes, and where.
@@ -46,8 +46,8 @@ type DropConfig struct {
 	// Owners lists the owners of the bucket's keys, by replica slot. Up reports whether an owner is reachable.
 	Owners []ring.MemberID
 	Up     func(ring.MemberID) bool
-	// Exchange configures the anti-entropy sessions, except for their members and slots.
-	Exchange ExchangeConfig
+	// Session configures the anti-entropy sessions, except for their members and slots.
+	Session SessionConfig
 }
 
 type bucketDropStage uint8
@@ -58,13 +58,13 @@ const (
 	dropRemoving
 )
 
-// NewDrop returns the op that drops a bucket in the partition c.Exchange.Partition. If it fails, some keys may be gone.
+// NewDrop returns the op that drops a bucket in the partition c.Session.Partition. If it fails, some keys may be gone.
 func NewDrop(c DropConfig) *Drop { return &Drop{config: c} }
 
 // Progress implements Op.
 func (d *Drop) Progress() Progress {
 	first := d.config.Owners[0]
-	return Progress{Kind: KindDrop, Partition: d.config.Exchange.Partition, From: first, To: first}
+	return Progress{Kind: KindDrop, Partition: d.config.Session.Partition, From: first, To: first}
 }
 
 // Step implements Op.
@@ -73,11 +73,11 @@ func (d *Drop) Step(now time.Time, e replica.Event) (fx Effects) {
 	case replica.Begin:
 		d.askOwners(&fx)
 	case replica.Tick:
-		d.stepExchange(now, d.exchange, e, &fx)
+		d.stepSession(now, d.session, e, &fx)
 	default:
 		d.calls.dispatch(now, e, &fx)
 	}
-	for d.err == nil && d.waiting == 0 && d.exchange == nil && !fx.Finished {
+	for d.err == nil && d.waiting == 0 && d.session == nil && !fx.Finished {
 		d.advance(now, &fx)
 	}
 	fx.Tick = d.tick
@@ -102,13 +102,13 @@ func (d *Drop) advance(now time.Time, fx *Effects) {
 		d.stage = dropComparing
 		d.peers = slices.Concat(d.slots[1:], d.slots[1:max(1, len(d.slots)-1)])
 	case len(d.peers) > 0:
-		c := d.config.Exchange
+		c := d.config.Session
 		c.SelfSlot, c.PeerSlot = d.slots[0], d.peers[0]
 		d.peers = d.peers[1:]
 		c.Self = d.config.Owners[c.SelfSlot]
 		c.Peer = d.config.Owners[c.PeerSlot]
-		d.exchange = NewConcurrentExchange(c)
-		d.stepExchange(now, d.exchange, replica.Begin{}, fx)
+		d.session = NewConcurrentSession(c)
+		d.stepSession(now, d.session, replica.Begin{}, fx)
 	default:
 		d.stage = dropRemoving
 		d.waiting = len(d.slots)
@@ -118,7 +118,7 @@ func (d *Drop) advance(now time.Time, fx *Effects) {
 	}
 }
 
-func (d *Drop) fail(err *replica.Error) { d.err = wrapError(d.config.Exchange.Partition, "drop", err) }
+func (d *Drop) fail(err *replica.Error) { d.err = wrapError(d.config.Session.Partition, "drop", err) }
 
 // bucketDropCursor tracks the page-by-page removal of a bucket at one owner.
 type bucketDropCursor struct {
@@ -160,22 +160,22 @@ func (d *Drop) askOwners(fx *Effects) {
 	}
 }
 
-// stepExchange passes an event to x, unless x has ended.
-func (d *Drop) stepExchange(now time.Time, x *Exchange, e replica.Event, fx *Effects) {
-	if x == nil || x != d.exchange {
+// stepSession passes an event to x, unless x has ended.
+func (d *Drop) stepSession(now time.Time, x *Session, e replica.Event, fx *Effects) {
+	if x == nil || x != d.session {
 		return
 	}
 	inner := x.Step(now, e)
 	for _, s := range inner.Sends {
 		d.calls.send(fx, s, func(now time.Time, m replica.Message, fx *Effects) {
-			d.stepExchange(now, x, replica.Answer{Seq: s.Seq, Message: m}, fx)
+			d.stepSession(now, x, replica.Answer{Seq: s.Seq, Message: m}, fx)
 		})
 	}
 	d.tick = inner.Tick
 	if !inner.Finished {
 		return
 	}
-	d.exchange = nil
+	d.session = nil
 	d.tick = time.Time{}
 	d.err = inner.Err
 	if d.err == nil && !x.Agreed() {

@@ -37,8 +37,8 @@ func TestEveryMessageMayFail(t *testing.T) {
 		self, receiver string
 		prepare        func(*cluster) func() handoff.Op
 	}{
-		"exchange that sends":   {"A", "B", func(c *cluster) func() handoff.Op { return func() handoff.Op { return c.exchangeOf("A", "B") } }},
-		"exchange that fetches": {"B", "B", func(c *cluster) func() handoff.Op { return func() handoff.Op { return c.exchangeOf("B", "A") } }},
+		"session that sends":   {"A", "B", func(c *cluster) func() handoff.Op { return func() handoff.Op { return c.sessionOf("A", "B") } }},
+		"session that fetches": {"B", "B", func(c *cluster) func() handoff.Op { return func() handoff.Op { return c.sessionOf("B", "A") } }},
 		"verify": {"A", "A", func(c *cluster) func() handoff.Op {
 			return func() handoff.Op { return handoff.NewVerify(c.verifyConfig()) }
 		}},
@@ -73,7 +73,7 @@ func TestEveryMessageMayFail(t *testing.T) {
 					newOp := c.prepare(cl)
 					failed = false
 					cl.intercept = func(_ *host, m replica.Message) replica.Message {
-						if len(cl.asked) != failAt || sameType(m, replica.EndExchange{}) {
+						if len(cl.asked) != failAt || sameType(m, replica.EndSession{}) {
 							return nil
 						}
 						failed = true
@@ -92,7 +92,7 @@ func TestEveryMessageMayFail(t *testing.T) {
 						wantValues(t, cl.values(c.receiver, k), k)
 					}
 					wantSame(t, "hints that are left", cl.hints("F", "B"), 0)
-					cl.agree("C", "A") // neither vnode is still in an exchange
+					cl.agree("C", "A") // neither vnode is still in a session
 					cl.agree("C", "B")
 				}
 			}
@@ -105,7 +105,7 @@ func TestMalformedAnswers(t *testing.T) {
 	for _, bad := range []replica.Message{replica.SumsAnswer{}, replica.HeadsAnswer{}, replica.FetchAnswer{}, replica.FetchAnswer{Objects: make([][]byte, 2)}, replica.ScanHeadsAnswer{}, replica.ScanHeadsAnswer{Keys: make([]replica.Key, 1)}} {
 		c := newCluster(t)
 		c.put("A", "k", "v", nil)
-		for _, op := range []handoff.Op{handoff.NewVerify(c.verifyConfig()), c.exchangeOf("A", "B")} {
+		for _, op := range []handoff.Op{handoff.NewVerify(c.verifyConfig()), c.sessionOf("A", "B")} {
 			given := false
 			c.intercept = func(to *host, m replica.Message) replica.Message {
 				if to.name != "A" || nameOf(m)+"Answer" != nameOf(bad) {
@@ -121,11 +121,11 @@ func TestMalformedAnswers(t *testing.T) {
 	}
 }
 
-// An exchange ends at the first failure, without waiting for the answer of the other side.
-func TestFailedExchangeDoesNotWait(t *testing.T) {
+// A session ends at the first failure, without waiting for the answer of the other side.
+func TestFailedSessionDoesNotWait(t *testing.T) {
 	c := newCluster(t)
 	c.put("A", "k", "v", nil)
-	x := c.exchangeOf("A", "B")
+	x := c.sessionOf("A", "B")
 	fx := x.Step(c.now, replica.Begin{})
 	for len(fx.Sends) == 1 {
 		s := fx.Sends[0]

@@ -255,12 +255,12 @@ func (c *cluster) deliveryOf(from, to string) *handoff.Delivery {
 	return handoff.NewDelivery(f.id, part, slices.Index(c.ring.Owners(part), owner.id), owner.id, sending)
 }
 
-// exchangeOf is the op of exchange.
-func (c *cluster) exchangeOf(a, b string) *handoff.Exchange {
-	return handoff.NewExchange(c.exchangeConfig(a, b))
+// sessionOf is the op of session.
+func (c *cluster) sessionOf(a, b string) *handoff.Session {
+	return handoff.NewSession(c.sessionConfig(a, b))
 }
 
-func (c *cluster) exchangeConfig(a, b string) handoff.ExchangeConfig {
+func (c *cluster) sessionConfig(a, b string) handoff.SessionConfig {
 	slot := func(id ring.MemberID) int {
 		if i := slices.Index(c.ring.Owners(part), id); i >= 0 {
 			return i
@@ -268,7 +268,7 @@ func (c *cluster) exchangeConfig(a, b string) handoff.ExchangeConfig {
 		return 3 // it holds a copy
 	}
 	self, peer := c.host(a).id, c.host(b).id
-	return handoff.ExchangeConfig{
+	return handoff.SessionConfig{
 		Partition: part, Self: self, Peer: peer, SelfSlot: slot(self), PeerSlot: slot(peer), Replicas: 3,
 		Leaves: c.leaves, SecondLook: time.Second, Sending: sending,
 	}

@@ -26,7 +26,7 @@ func acknowledgedByBoth(t *testing.T) (*cluster, replica.Move) {
 func (c *cluster) hand(former string, m replica.Move) {
 	c.t.Helper()
 	for slot, owner := range c.ring.Owners(part) {
-		x := handoff.NewExchange(handoff.ExchangeConfig{
+		x := handoff.NewSession(handoff.SessionConfig{
 			Partition: part, Self: c.host(former).id, Peer: owner, SelfSlot: m.Slot, PeerSlot: slot, Former: true,
 			Replicas: 3, Leaves: replica.Leaves(partitions), Sending: sending,
 		})
@@ -94,12 +94,12 @@ func TestReceiptSparesTheNewOwner(t *testing.T) {
 				}
 				return nil
 			}
-			x := handoff.NewExchange(handoff.ExchangeConfig{
+			x := handoff.NewSession(handoff.SessionConfig{
 				Partition: part, Self: m.From, Peer: m.To, SelfSlot: m.Slot, PeerSlot: m.Slot, Former: true, Receipt: move.Receipt(),
 				Replicas: 3, Leaves: replica.Leaves(partitions), Sending: sending,
 			})
 			if err := c.run(c.host("A"), x); err != nil || !x.Agreed() {
-				t.Fatalf("the exchange did not end in agreement: %v", err)
+				t.Fatalf("the session did not end in agreement: %v", err)
 			}
 			if (sums > 0) != (test.getsObject || test.losesStore) {
 				t.Errorf("the vnodes were asked for sums %d times", sums)
@@ -116,7 +116,7 @@ func (c *cluster) loseStore(name string, others ...string) {
 	c.t.Helper()
 	c.host(name).wipe()
 	for _, from := range others {
-		if _, err := c.exchange(name, from); err != nil {
+		if _, err := c.session(name, from); err != nil {
 			c.t.Fatal(err)
 		}
 	}
@@ -141,7 +141,7 @@ func TestFormerOwnerGetsASlotAgain(t *testing.T) {
 		c.put("B", "k0001", "new", c.context("B", "k0001"), "C", "F")
 		c.delete("C", "k0002", c.context("C", "k0002"), "B", "F")
 		for _, pair := range [][2]string{{"B", "C"}, {"B", "F"}, {"C", "F"}, {"B", "C"}} {
-			if _, err := c.exchange(pair[0], pair[1]); err != nil {
+			if _, err := c.session(pair[0], pair[1]); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -156,7 +156,7 @@ func TestFormerOwnerGetsASlotAgain(t *testing.T) {
 			}
 			for _, from := range []string{"B", "C"} {
 				c.kept("A", replica.OldRingRefused{By: c.host(from).id})
-				if _, err := c.exchange("A", from); err != nil {
+				if _, err := c.session("A", from); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -151,9 +151,9 @@ func TestRebuildsReadOnceAndAreIngested(t *testing.T) {
 				}
 				return nil
 			}
-			config := c.exchangeConfig(test.self, test.peer)
+			config := c.sessionConfig(test.self, test.peer)
 			config.Sending.Throttle = test.throttle
-			wantSame(t, "error", c.run(c.host(test.self), handoff.NewExchange(config)), "<nil>")
+			wantSame(t, "error", c.run(c.host(test.self), handoff.NewSession(config)), "<nil>")
 			got := fmt.Sprintf("%d ingestions, fetched: %v", c.host("B").disk.Ingestions(), c.timesAsked("Fetch") > 0)
 			wantSame(t, "result", got, test.want)
 			wantSame(t, "heads", c.timesAsked("Heads"), 0)
@@ -168,9 +168,9 @@ func TestRebuildsReadOnceAndAreIngested(t *testing.T) {
 func TestRebuildResumesBeforeGatheredObjects(t *testing.T) {
 	c := crowdedCluster(t)
 	c.host("B").wipe()
-	config := c.exchangeConfig("B", "A")
+	config := c.sessionConfig("B", "A")
 	config.Sending.TableMax = 200 // tables end after about 160 and 320 keys
-	x := handoff.NewExchange(config)
+	x := handoff.NewSession(config)
 	c.intercept = func(_ *host, m replica.Message) replica.Message {
 		if _, ok := m.(replica.Transfer); ok && x.Progress().Done >= 400 {
 			return replica.Failure{Err: replica.Errorf(replica.KindUnavailable, "down")}
@@ -213,15 +213,15 @@ func TestPriorities(t *testing.T) {
 			t.Errorf("priority %d, with the bytes %v: want only %d", op.Progress().Priority, throttle.bytes, priority)
 		}
 	}
-	exchange := func(s handoff.Sending) handoff.Op {
-		config := c.exchangeConfig("A", "B")
+	session := func(s handoff.Sending) handoff.Op {
+		config := c.sessionConfig("A", "B")
 		config.Sending = s
-		return handoff.NewExchange(config)
+		return handoff.NewSession(config)
 	}
 	c.put("A", "k", "v", nil)
-	want("A", handoff.PriorityNormal, exchange)
+	want("A", handoff.PriorityNormal, session)
 	c.host("B").wipe()
-	want("A", handoff.PriorityRebuild, exchange)
+	want("A", handoff.PriorityRebuild, session)
 	want("A", handoff.PriorityLow, func(s handoff.Sending) handoff.Op {
 		return handoff.NewMove(handoff.MoveConfig{Move: c.beginMove(1, "A", "F", false), Replicas: 3, Leaves: c.leaves, Sending: s})
 	})

@@ -313,17 +313,17 @@ type free struct{}
 
 func (free) Take(time.Time, int) time.Duration { return 0 }
 
-// exchange compares two owners.
-func (c *cluster) exchange(a, b string) (*handoff.Exchange, *replica.Error) {
+// session compares two owners.
+func (c *cluster) session(a, b string) (*handoff.Session, *replica.Error) {
 	c.t.Helper()
-	x := c.exchangeOf(a, b)
+	x := c.sessionOf(a, b)
 	return x, c.run(c.host(a), x)
 }
 
 // agree compares the two and returns how many objects were sent.
 func (c *cluster) agree(a, b string) int {
 	c.t.Helper()
-	x, err := c.exchange(a, b)
+	x, err := c.session(a, b)
 	if err != nil {
 		c.t.Fatalf("%s and %s: %v", a, b, err)
 	}

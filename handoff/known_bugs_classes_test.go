@@ -9,7 +9,7 @@ import (
 
 // Only the first two owners hold the keys of a bucket type with n=2. What the third owner has *seen* says
 // nothing about these keys. If the first owner took it for its own *seen*, it would take values for deleted
-// that only the second owner has, and the next exchange would delete them there.
+// that only the second owner has, and the next session would delete them there.
 func TestOwnerDoesNotVouchForKeysThatItDoesNotOwn(t *testing.T) {
 	c := newCluster(t)
 	k := replica.Key{Type: "pair", Bucket: "b", Key: "k"}
@@ -41,7 +41,7 @@ func TestOwnerThatIsAFallbackOfASmallerTypeDoesNotVouch(t *testing.T) {
 }
 
 // The third owner gives dots to its own keys, and to keys of such a type that it coordinates as a fallback.
-// An exchange of its own keys does not count the others as merged, because their hints are still to come.
+// A session of its own keys does not count the others as merged, because their hints are still to come.
 func TestHintOfAnOwnerIsNotTakenForSeen(t *testing.T) {
 	c := newCluster(t)
 	k := replica.Key{Type: "pair", Bucket: "b", Key: "k"}

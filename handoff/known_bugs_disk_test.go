@@ -91,7 +91,7 @@ func TestLocalReadErrorIsNotTakenForANewVnode(t *testing.T) {
 	for name, m := range map[string]replica.Message{
 		"read":       replica.Read{Key: key("none")},
 		"coordinate": replica.Coordinate{Write: replica.Write{Key: key("none"), Request: causal.RequestID{7}}},
-		"capture":    replica.BeginExchange{},
+		"capture":    replica.BeginSession{},
 		"adopt":      replica.AddSeen{},
 		"sums":       replica.Sums{Class: 3, Ranges: []replica.LeafRange{{To: replica.Leaves(partitions)}}},
 		"entries":    replica.Entries{Class: 3, Leaves: []uint32{1}},
@@ -147,17 +147,17 @@ func lastActor(t *testing.T, h *host) causal.Actor {
 	return newest.Dot.Actor
 }
 
-// An exchange with an owner whose disk fails ends with that error. If the error were taken for a missing
+// A session with an owner whose disk fails ends with that error. If the error were taken for a missing
 // record, the other owner might be told that the value was deleted.
-func TestExchangeDoesNotTakeAnErrorForAbsence(t *testing.T) {
+func TestSessionDoesNotTakeAnErrorForAbsence(t *testing.T) {
 	for _, bad := range []string{"A", "B"} {
 		c := newCluster(t)
 		c.put("A", "k", "a", nil)
 		c.put("B", "k", "b", nil)
 		c.put("B", "l", "b", nil)
 		c.host(bad).failsReads("k")
-		if _, err := c.exchange("A", "B"); err == nil || err.Kind != replica.KindStorage {
-			t.Fatalf("the disk of %s fails, and the exchange ended with %v", bad, err)
+		if _, err := c.session("A", "B"); err == nil || err.Kind != replica.KindStorage {
+			t.Fatalf("the disk of %s fails, and the session ended with %v", bad, err)
 		}
 		if len(c.sent) != 0 {
 			t.Fatalf("objects were sent: %v", c.sent)
@@ -229,11 +229,11 @@ func TestAmnesiaOfAReplicaThatDidNotCoordinate(t *testing.T) {
 
 // Two owners are compared, and one of them loses its data in the meantime. At the end, it is told that it has
 // what the other had seen. It refuses that, because the comparison was with its earlier incarnation.
-func TestAmnesiaDuringAnExchange(t *testing.T) {
+func TestAmnesiaDuringASession(t *testing.T) {
 	for _, lose := range []func(*host){(*host).wipe, (*host).crash} {
 		c := newCluster(t)
 		value := c.put("A", "k", "v", nil, "B")
-		x := c.begin("A", c.exchangeOf("A", "B")).landUntil("AddSeen", "B")
+		x := c.begin("A", c.sessionOf("A", "B")).landUntil("AddSeen", "B")
 		lose(c.host("B"))
 		x.land()
 		if x.err == nil {
@@ -301,8 +301,8 @@ func TestCorruptRecordIsRestored(t *testing.T) {
 		if fail, ok := b.ask(b, false, replica.Coordinate{Write: replica.Write{Key: key("k"), Value: []byte("x"), Request: causal.RequestID{3}}}).(replica.Failure); !ok || fail.Err.Kind != replica.KindCorrupt {
 			t.Fatalf("apart=%v: a write went on from a corrupt record", apart)
 		}
-		if x, err := c.exchange("A", "B"); err == nil && x.Agreed() {
-			t.Fatalf("apart=%v: an exchange that could not compare a key agreed", apart)
+		if x, err := c.session("A", "B"); err == nil && x.Agreed() {
+			t.Fatalf("apart=%v: a session that could not compare a key agreed", apart)
 		}
 		if a, _ := c.read("A", "k"); len(a.Seen) > 1 {
 			t.Fatalf("apart=%v: A has seen %v", apart, a.Seen)
@@ -353,7 +353,7 @@ func TestCorruptRecordIsRestoredFromEnoughOwners(t *testing.T) {
 	c.wantGet("C", "k", strict, "v")
 }
 
-// A value is corrupt, and can't be restored for now, because another owner is away. An exchange still sends
+// A value is corrupt, and can't be restored for now, because another owner is away. A session still sends
 // the values behind it. But it does not tell the other owner that it has seen everything.
 func TestCorruptValueDoesNotHoldUpTheOthers(t *testing.T) {
 	c := newCluster(t)
@@ -366,7 +366,7 @@ func TestCorruptValueDoesNotHoldUpTheOthers(t *testing.T) {
 	}
 	a := c.host("A")
 	a.corrupt(t, storage.AppendValueKey(nil, uint32(part), []byte("default"), []byte("b"), []byte("b"), uint64(bad.Siblings[0].Dot.Actor), bad.Siblings[0].Dot.Counter))
-	x, err := c.exchange("A", "B")
+	x, err := c.session("A", "B")
 	if err != nil || x.Agreed() {
 		t.Fatalf("agreed: %v, %v", x.Agreed(), err)
 	}

@@ -275,7 +275,7 @@ func TestHintsOfDeletesAreBounded(t *testing.T) {
 	}
 }
 
-// A corrupt hint must not hold up those behind it for ever. It is given up, and the next exchange brings its
+// A corrupt hint must not hold up those behind it for ever. It is given up, and the next session brings its
 // content to the owner. The hint may have had writes that this fallback coordinated. So the owner is no
 // longer told that it gets all of those.
 func TestCorruptHintDoesNotHoldUpTheOthers(t *testing.T) {

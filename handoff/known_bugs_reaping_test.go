@@ -163,7 +163,7 @@ func TestReadRepairHeldUpUntilAfterReaping(t *testing.T) {
 	}
 }
 
-// One owner has removed a tombstone that others still have. An exchange must not bring the tombstone back,
+// One owner has removed a tombstone that others still have. A session must not bring the tombstone back,
 // nor find a difference each time. So a tombstone that a vnode has *seen* is not in its Merkle tree, even if it
 // is still needed.
 func TestReapingAtOneOwnerBeforeAnother(t *testing.T) {
@@ -183,7 +183,7 @@ func TestReapingAtOneOwnerBeforeAnother(t *testing.T) {
 	}
 	for _, pair := range [][2]string{{"A", "B"}, {"A", "C"}, {"B", "C"}} {
 		c.asked = nil
-		x, err := c.exchange(pair[0], pair[1])
+		x, err := c.session(pair[0], pair[1])
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -205,12 +205,12 @@ func TestReapingAtOneOwnerBeforeAnother(t *testing.T) {
 }
 
 // B has not checked yet whether its tombstone can be removed, so its Merkle tree still has it. The tree of A
-// does not. An exchange finds no difference all the same.
+// does not. A session finds no difference all the same.
 func TestReapingAtOneOwnerSendsNothing(t *testing.T) {
 	c := newCluster(t)
 	c.deleted("k")
 	c.reap("A")
-	x, err := c.exchange("A", "B")
+	x, err := c.session("A", "B")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -218,7 +218,7 @@ func TestReapingAtOneOwnerSendsNothing(t *testing.T) {
 		t.Fatalf("%d keys differed, %d objects were sent", p.Differed, p.Total)
 	}
 	if c.hasRecord("A", "k") || !c.hasRecord("B", "k") {
-		t.Fatal("the exchange changed something")
+		t.Fatal("the session changed something")
 	}
 	c.wantAgreed("k")
 }
@@ -297,8 +297,8 @@ func TestUnsyncedTombstoneIsNotHeld(t *testing.T) {
 	c.delete("A", "k", value.Context, "B", "C")
 	// The session begins with what B has seen, and with its trees: of an answer
 	// there is none before the sync.
-	x := c.begin("A", c.exchangeOf("A", "B"))
-	x.ask("B", replica.BeginExchange{})
+	x := c.begin("A", c.sessionOf("A", "B"))
+	x.ask("B", replica.BeginSession{})
 	if x.tell("B") {
 		t.Fatal("B told what it has before it was durable")
 	}
@@ -307,7 +307,7 @@ func TestUnsyncedTombstoneIsNotHeld(t *testing.T) {
 	x.lose("B")
 	x.land()
 	if x.err == nil {
-		t.Fatal("the exchange with a member that crashed agreed")
+		t.Fatal("the session with a member that crashed agreed")
 	}
 	wantValues(t, c.values("B", "k"), "old")
 	c.agree("A", "C")
@@ -319,7 +319,7 @@ func TestUnsyncedTombstoneIsNotHeld(t *testing.T) {
 	wantValues(t, c.values("B", "k"))
 }
 
-// The same holds for exchanges. An owner answers a transfer, and that it has seen everything, only when that
+// The same holds for sessions. An owner answers a transfer, and that it has seen everything, only when that
 // is durable. If it crashes in between, it does not count as having seen it.
 func TestUnsyncedTransferIsNotHeld(t *testing.T) {
 	for _, until := range []string{"Transfer", "AddSeen"} {
@@ -329,7 +329,7 @@ func TestUnsyncedTransferIsNotHeld(t *testing.T) {
 		c.delete("A", "k", value.Context, "C")
 		c.agree("A", "C")
 		b := c.host("B")
-		x := c.begin("A", c.exchangeOf("A", "B")).landUntil(until, "B")
+		x := c.begin("A", c.sessionOf("A", "B")).landUntil(until, "B")
 		b.held = true
 		x.ask("B", x.next("B", false).send.Message)
 		if x.tell("B") {

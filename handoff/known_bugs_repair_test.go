@@ -105,7 +105,7 @@ func (c *cluster) scribble(rng *rand.Rand, n int) {
 	}
 }
 
-// Repair gives all owners the same state, and leaves it there. The order of reads and exchanges does not
+// Repair gives all owners the same state, and leaves it there. The order of reads and sessions does not
 // matter. After one round, the objects are equal byte for byte at all owners. Further reads and rounds find
 // no difference, and change nothing on any disk.
 func TestRepairDoesNotChangeWhatItRepaired(t *testing.T) {
@@ -307,14 +307,14 @@ func (c *cluster) entryOf(name, k string) []byte {
 }
 
 // The clocks of owners differ. A value still expires for all of them alike, because no owner decides by its
-// own clock what it stores or answers. Otherwise, an exchange could bring an expired value back, or remove it
+// own clock what it stores or answers. Otherwise, a session could bring an expired value back, or remove it
 // where it is still read.
 func TestExpiredOnSomeReplicasOnly(t *testing.T) {
 	c := newCluster(t)
 	c.host("B").ahead, c.host("C").ahead = time.Hour, -time.Hour
 	expiry := c.now.Add(time.Minute)
 	o := c.write("A", replica.Write{Key: key("k"), Value: []byte("v"), Expiry: expiry.UnixMilli()}, "B")
-	// C gets it by an exchange with B, where it has expired.
+	// C gets it by a session with B, where it has expired.
 	c.agree("B", "C")
 	first, _ := c.read("A", "k")
 	for _, name := range []string{"B", "C"} {
@@ -371,7 +371,7 @@ func TestClientLimitsDoNotBlockRepair(t *testing.T) {
 			t.Fatalf("a write above the limit of %s was not refused", what)
 		}
 	}
-	// A read's repair, and the exchange.
+	// A read's repair, and the session.
 	view := c.view("A", strict)
 	view.Quorums.R, view.SiblingsMax, view.ObjectBytesMax = 3, 2, 2
 	read := c.request("A", quorum.NewGet(view, key("k"))).land()

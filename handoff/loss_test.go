@@ -81,9 +81,9 @@ func TestOwnersThatWaitForEachOther(t *testing.T) {
 	}
 }
 
-// TestDeliveredHintsAreNoExchange: an owner of a later slot can keep hints for one that lost its data. After their
+// TestDeliveredHintsAreNoSession: an owner of a later slot can keep hints for one that lost its data. After their
 // delivery, it can still have more.
-func TestDeliveredHintsAreNoExchange(t *testing.T) {
+func TestDeliveredHintsAreNoSession(t *testing.T) {
 	c := newCluster(t)
 	c.fill(20)
 	c.host("A").wipe()

@@ -34,7 +34,7 @@ func (h *host) startWithout(r storage.Range, older []byte) {
 func (h *host) loseBlock(r storage.Range, older []byte) {
 	h.startWithout(r, older)
 	if storage.IsDataKey(r.Lower) {
-		wantSame(h.c.t, "an exchange before the check", nameOf(h.ask(h, false, replica.BeginExchange{})), nameOf(replica.Failure{}))
+		wantSame(h.c.t, "a session before the check", nameOf(h.ask(h, false, replica.BeginSession{})), nameOf(replica.Failure{}))
 	}
 	wantSame(h.c.t, "error", h.checkAfterLoss(), nil)
 }
@@ -177,9 +177,9 @@ func TestOwnerWithADoubtfulAnswerGivesUpNoSuspect(t *testing.T) {
 }
 
 // The Merkle trees of B may still lack its objects.
-func TestConcurrentExchangeRefusesAnIncompleteOwner(t *testing.T) {
+func TestConcurrentSessionRefusesAnIncompleteOwner(t *testing.T) {
 	c := newCluster(t)
 	c.host("B").wipe()
-	err := c.run(c.host("A"), handoff.NewConcurrentExchange(c.exchangeConfig("A", "B")))
+	err := c.run(c.host("A"), handoff.NewConcurrentSession(c.sessionConfig("A", "B")))
 	wantSame(t, "failed, seen advanced", []bool{err != nil, slices.Contains(c.asked, "AddSeen")}, []bool{true, false})
 }

@@ -27,7 +27,7 @@ type Move struct {
 	isWhole bool        // the move has begun at the first key
 	keys    int         // the number of keys in the partition, or 0 if that is not known
 
-	exchange   *Exchange // the anti-entropy session in progress, or nil
+	session    *Session  // the anti-entropy session in progress, or nil
 	rounds     int       // anti-entropy sessions that were tried
 	again      time.Time // when the next anti-entropy session may start
 	busy       int       // anti-entropy sessions that did not begin, because a vnode was busy
@@ -36,7 +36,7 @@ type Move struct {
 	err        *replica.Error
 }
 
-// MoveConfig says what is moved. Replicas, FirstReplicas and Leaves are as in ExchangeConfig.
+// MoveConfig says what is moved. Replicas, FirstReplicas and Leaves are as in SessionConfig.
 type MoveConfig struct {
 	replica.Move
 	Replicas, FirstReplicas int
@@ -92,12 +92,12 @@ func (m *Move) Step(now time.Time, e replica.Event) Effects {
 		return fx
 	}
 	m.calls.dispatch(now, e, &fx)
-	if m.exchange != nil {
-		m.stepExchange(now, e, &fx)
+	if m.session != nil {
+		m.stepSession(now, e, &fx)
 	}
 	m.advance(now, &fx)
 	if m.stage == MoveFinished || m.err != nil {
-		// Keep fx.Sends: after a failed anti-entropy session, they hold the EndExchange messages for the
+		// Keep fx.Sends: after a failed anti-entropy session, they hold the EndSession messages for the
 		// vnodes.
 		return Effects{Sends: fx.Sends, Finished: true, Err: m.err}
 	}
@@ -164,8 +164,8 @@ func (m *Move) advance(now time.Time, fx *Effects) {
 			m.enter(m.stage.Next(), fx)
 		}
 	}
-	if m.stage.Compares() && m.exchange == nil {
-		m.beginExchange(now, fx)
+	if m.stage.Compares() && m.session == nil {
+		m.beginSession(now, fx)
 	}
 }
 
@@ -188,9 +188,9 @@ func (m *Move) page(fx *Effects) {
 		})
 }
 
-// beginExchange begins an anti-entropy session of the two vnodes. If it is too early for that, it
+// beginSession begins an anti-entropy session of the two vnodes. If it is too early for that, it
 // asks to be called again.
-func (m *Move) beginExchange(now time.Time, fx *Effects) {
+func (m *Move) beginSession(now time.Time, fx *Effects) {
 	if now.Before(m.again) {
 		fx.Tick = m.again
 		return
@@ -200,7 +200,7 @@ func (m *Move) beginExchange(now time.Time, fx *Effects) {
 	if m.stage == MoveClosing {
 		sending.Throttle = unthrottled{} // the old owner has stopped serving the slot, so requests may be waiting
 	}
-	m.exchange = NewExchange(ExchangeConfig{
+	m.session = NewSession(SessionConfig{
 		Partition:     m.config.Partition,
 		Self:          m.config.From,
 		Peer:          m.config.To,
@@ -215,14 +215,14 @@ func (m *Move) beginExchange(now time.Time, fx *Effects) {
 	// Each anti-entropy session has its own range of message numbers. So a late answer to an earlier
 	// session is not mistaken for an answer to this one. The first range is the move's own.
 	const ranges = 1 << 11
-	m.exchange.calls.seq = uint32(1+m.rounds%ranges) << 20
-	m.stepExchange(now, replica.Begin{}, fx)
+	m.session.calls.seq = uint32(1+m.rounds%ranges) << 20
+	m.stepSession(now, replica.Begin{}, fx)
 }
 
-// stepExchange passes an event to the anti-entropy session. When the session has ended, it decides
+// stepSession passes an event to the anti-entropy session. When the session has ended, it decides
 // how the move goes on.
-func (m *Move) stepExchange(now time.Time, e replica.Event, fx *Effects) {
-	x := m.exchange
+func (m *Move) stepSession(now time.Time, e replica.Event, fx *Effects) {
+	x := m.session
 	inner := x.Step(now, e)
 	fx.Sends = append(fx.Sends, inner.Sends...)
 	if !inner.Finished {
@@ -231,7 +231,7 @@ func (m *Move) stepExchange(now time.Time, e replica.Event, fx *Effects) {
 		}
 		return
 	}
-	m.exchange = nil
+	m.session = nil
 	p := x.Progress()
 	m.progress.Done += p.Done
 	m.progress.Total += p.Total

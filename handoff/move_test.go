@@ -67,7 +67,7 @@ func (c *cluster) move(m replica.Move) *replica.Error {
 	return c.run(c.byID(m.From), handoff.NewMove(handoff.MoveConfig{Move: m, Replicas: 3, Leaves: replica.Leaves(partitions), Sending: sending}))
 }
 
-// captured returns the status of a vnode at the beginning of an exchange.
+// captured returns the status of a vnode at the beginning of a session.
 func (c *cluster) captured(name, from string) replica.StatusAnswer {
 	c.t.Helper()
 	a, ok := c.host(name).ask(c.host(from), false, replica.Status{}).(replica.StatusAnswer)
@@ -409,7 +409,7 @@ func TestFallbackBecomesOwner(t *testing.T) {
 	}
 }
 
-// TestMoveThatFailsFreesItsVnodes: if a comparison of a move fails, its exchange ends at both vnodes at once.
+// TestMoveThatFailsFreesItsVnodes: if a comparison of a move fails, its session ends at both vnodes at once.
 // The next comparison need not wait.
 func TestMoveThatFailsFreesItsVnodes(t *testing.T) {
 	c := newCluster(t)
@@ -425,7 +425,7 @@ func TestMoveThatFailsFreesItsVnodes(t *testing.T) {
 		t.Fatal("the move did not notice")
 	}
 	c.intercept = nil
-	if x, err := c.exchange("B", "A"); err != nil {
+	if x, err := c.session("B", "A"); err != nil {
 		t.Errorf("another owner is refused: %v, busy: %v", err, x.Busy())
 	}
 }
@@ -438,7 +438,7 @@ func TestMoveBehindALongComparison(t *testing.T) {
 		m := c.beginMove(1, "A", "F", false)
 		tries := 0
 		c.intercept = func(to *host, msg replica.Message) replica.Message {
-			if _, ok := msg.(replica.BeginExchange); !ok || to.name != "A" || tries == 500 {
+			if _, ok := msg.(replica.BeginSession); !ok || to.name != "A" || tries == 500 {
 				return nil
 			}
 			tries++

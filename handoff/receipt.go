@@ -18,7 +18,7 @@ func (m *Move) Receipt() Receipt {
 }
 
 // acknowledgement describes the two sides of an anti-entropy session as they were when it began.
-func (x *Exchange) acknowledgement() Receipt {
+func (x *Session) acknowledgement() Receipt {
 	r := Receipt{incarnation: x.sides[1].incarnation}
 	for _, sum := range x.sides[0].roots {
 		r.sum ^= sum
@@ -26,8 +26,8 @@ func (x *Exchange) acknowledgement() Receipt {
 	return r
 }
 
-// hasGivenAll reports whether this member is a former owner whose ExchangeConfig.Receipt is still
+// hasGivenAll reports whether this member is a former owner whose SessionConfig.Receipt is still
 // valid, which proves that the peer has all its objects.
-func (x *Exchange) hasGivenAll() bool {
+func (x *Session) hasGivenAll() bool {
 	return x.config.Former && x.config.Receipt != Receipt{} && x.config.Receipt == x.acknowledgement()
 }

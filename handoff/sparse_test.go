@@ -163,10 +163,10 @@ func TestWritesDuringAScan(t *testing.T) {
 	c.wantAgreed("k0050", "missed")
 }
 
-// A record that has vanished is found by the check, or by the scan for an exchange. It comes back, although the vnode
+// A record that has vanished is found by the check, or by the scan for a session. It comes back, although the vnode
 // had seen it. No other owner loses it, or takes it for deleted without ever having had it.
 func TestLostRecordOfASparseTree(t *testing.T) {
-	for _, how := range []string{"check", "exchange", "crash, check", "crash, exchange", "restart, exchange", "indexed, check"} {
+	for _, how := range []string{"check", "session", "crash, check", "crash, session", "restart, session", "indexed, check"} {
 		t.Run(how, func(t *testing.T) {
 			c := sparseCluster(t, 50)
 			a := c.host("A")
@@ -177,16 +177,16 @@ func TestLostRecordOfASparseTree(t *testing.T) {
 			}
 			a.vanish(dataKeyOf(key("lost")))
 			switch how {
-			case "crash, check", "crash, exchange":
+			case "crash, check", "crash, session":
 				a.crash()
-			case "restart, exchange":
+			case "restart, session":
 				a.restart()
 			}
 			if strings.HasSuffix(how, "check") {
 				_, sums := c.checkTrees("A")
 				wantSame(t, "wrong sums", sums, 1)
-			} else if _, err := c.exchange("A", "B"); err == nil || err.Kind != replica.KindAborted {
-				t.Fatalf("the exchange that found the loss ended with %v", err)
+			} else if _, err := c.session("A", "B"); err == nil || err.Kind != replica.KindAborted {
+				t.Fatalf("the session that found the loss ended with %v", err)
 			}
 			wantSame(t, "losses reported", a.noticed(vnode.NoticeReadFailed), 1)
 			a.crash()
@@ -212,7 +212,7 @@ func TestLostPartsOfASparseTree(t *testing.T) {
 			a.crash()
 		} else {
 			a.vanish(c.entryOf("A", "k0001"))
-			_, _ = c.exchange("A", "B")
+			_, _ = c.session("A", "B")
 		}
 		c.round()
 		wantSame(t, lost+": losses reported", a.noticed(vnode.NoticeReadFailed), 1)
@@ -236,7 +236,7 @@ func TestCorruptRecordOfASparseTree(t *testing.T) {
 	wantSame(t, "moved object", moved.Object, good.Object)
 }
 
-// The records of a bucket type that a vnode does not know don't look lost, and no exchange overlooks them.
+// The records of a bucket type that a vnode does not know don't look lost, and no session overlooks them.
 func TestUnknownTypeInASparseTree(t *testing.T) {
 	c := sparseCluster(t, 20)
 	c.addType("other", 3)
@@ -251,9 +251,9 @@ func TestUnknownTypeInASparseTree(t *testing.T) {
 	wantSame(t, "losses reported", c.host("A").noticed(vnode.NoticeReadFailed), 0)
 }
 
-// A check finds a loss, and the trees are built again, between two requests of an exchange. The exchange then finds no
+// A check finds a loss, and the trees are built again, between two requests of a session. The session then finds no
 // difference, but must not pass on the seen that it noted.
-func TestLossFoundDuringAnExchange(t *testing.T) {
+func TestLossFoundDuringASession(t *testing.T) {
 	c := sparseCluster(t, 20)
 	c.put("A", "lost", "v", nil, "C")
 	c.intercept = func(_ *host, m replica.Message) replica.Message {
@@ -265,7 +265,7 @@ func TestLossFoundDuringAnExchange(t *testing.T) {
 		}
 		return nil
 	}
-	_, err := c.exchange("A", "B")
+	_, err := c.session("A", "B")
 	wantSame(t, "error", err.Kind, replica.KindAborted)
 	c.agree("B", "C")
 	c.round()
@@ -359,7 +359,7 @@ func TestTombstoneOverALostRecordDeletesNoCopy(t *testing.T) {
 	c.host("B").vanish(storage.AppendDataKey(nil, uint32(part), []byte("default"), []byte("b"), []byte("k0001")))
 	c.host("B").crash()
 	c.delete("B", "k0001", causal.Vector{{Actor: 999, Counter: 1}})
-	if _, err := c.exchange("A", "B"); err == nil {
+	if _, err := c.session("A", "B"); err == nil {
 		t.Error("the session has not found the loss")
 	}
 	wantValues(t, c.values("A", "k0001"), want...)

@@ -33,7 +33,7 @@ func TestOlderVersionThatNoSeenCoversIsGivenUp(t *testing.T) {
 	a.crash()
 	a.ask(a, false, replica.LossStatus{HasTrees: true})
 	for _, m := range []replica.Message{
-		replica.BeginExchange{},
+		replica.BeginSession{},
 		replica.Fetch{Keys: []replica.Key{key("k")}},
 		replica.ScanObjects{},
 		replica.Coordinate{Write: replica.Write{Key: key("k")}, Slots: 3},
@@ -71,7 +71,7 @@ func TestSuspectWithoutAVerdictNeedsAnOperator(t *testing.T) {
 	c.wantLoss("A", replica.LossStuck)
 }
 
-// A fenced owner that has lost data needs an exchange with A, so it must not keep A waiting.
+// A fenced owner that has lost data needs a session with A, so it must not keep A waiting.
 func TestSuspectsAreJudgedDespiteAFencedOwner(t *testing.T) {
 	c, older := withoutTrace(t)
 	c.beginMove(1, "B", "F", false)

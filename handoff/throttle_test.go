@@ -67,16 +67,16 @@ func TestBatchesAndWindow(t *testing.T) {
 	wantSame(t, "done, total, bytes, changed", []any{p.Done, p.Total, p.Bytes, op.Changed()}, "[8 8 35 5]")
 }
 
-// Exchanges and deliveries wait for the throttle too, and finish only when the delayed objects have arrived.
+// Sessions and deliveries wait for the throttle too, and finish only when the delayed objects have arrived.
 func TestThrottledOpsFinish(t *testing.T) {
 	c := tinyPages(t).withDenseTrees() // with sparse trees, the throttle is also charged for reading keys
 	for i := range 15 {
 		c.put([]string{"A", "B", "F"}[i%3], fmt.Sprint(i), "v", nil)
 	}
 	var throttle hesitant
-	config := c.exchangeConfig("A", "B")
+	config := c.sessionConfig("A", "B")
 	config.Sending.Throttle = &throttle
-	x, d := handoff.NewExchange(config), handoff.NewDelivery(c.host("F").id, part, 2, c.host("C").id, config.Sending)
+	x, d := handoff.NewSession(config), handoff.NewDelivery(c.host("F").id, part, 2, c.host("C").id, config.Sending)
 	wantSame(t, "errors, objects by receiver", []any{c.run(c.host("A"), x), c.run(c.host("F"), d), c.sent}, "[<nil> <nil> map[A:5 B:5 C:5]]")
 	wantSame(t, "bytes", x.Progress().Bytes+d.Progress().Bytes, throttle.let)
 }

@@ -80,8 +80,8 @@ func TestVerifyAcceptsTombstonesThatAllHaveSeen(t *testing.T) {
 		t.Fatal("the contexts are equal, so the test shows nothing")
 	}
 	c.wantVerified(c.verifyConfig(), 1, 0)
-	x, err := c.exchange("B", "C")
-	wantSame(t, "the error of an exchange, and the keys that it counts as different", []any{err, x.Progress().Differed}, "[<nil> 0]")
+	x, err := c.session("B", "C")
+	wantSame(t, "the error of a session, and the keys that it counts as different", []any{err, x.Progress().Differed}, "[<nil> 0]")
 }
 
 // slowly is a throttle that allows 1,000 bytes a second.

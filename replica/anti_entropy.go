@@ -7,19 +7,19 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// An anti-entropy session (an "exchange" in the names below) compares two vnodes of one partition,
-// and sends each the writes that it lacks. The same messages are used in the last steps of moving a
-// replica slot. Keys are grouped into classes by replication factor, with one Merkle tree per
-// class, and two owners compare only the classes that both hold.
+// An anti-entropy session compares two vnodes of one partition, and sends each the writes that it
+// lacks. The same messages are used in the last steps of moving a replica slot. Keys are grouped
+// into classes by replication factor, with one Merkle tree per class, and two owners compare only
+// the classes that both hold.
 
 // Status asks a vnode for its seen vector (the version vector of all writes that it has merged),
 // and whether its data is complete.
 type Status struct{}
 
-// BeginExchange is like Status, but also starts an anti-entropy session between the vnode and the
+// BeginSession is like Status, but also starts an anti-entropy session between the vnode and the
 // sender. A vnode is in at most one session at a time. It refuses other sessions with
-// KindOverloaded until EndExchange arrives, or until the other member has been silent for a while.
-type BeginExchange struct{}
+// KindOverloaded until EndSession arrives, or until the other member has been silent for a while.
+type BeginSession struct{}
 
 // StatusAnswer describes a vnode's replication state, such as the writes that it has merged and the
 // roots of its Merkle trees.
@@ -201,26 +201,26 @@ type AddSeen struct {
 // AddSeenAnswer says that the vnode's new seen vector is durable.
 type AddSeenAnswer struct{}
 
-// EndExchange ends an anti-entropy session.
-type EndExchange struct{}
+// EndSession ends an anti-entropy session.
+type EndSession struct{}
 
-// EndExchangeAnswer says that the vnode is free for the next anti-entropy session.
-type EndExchangeAnswer struct{}
+// EndSessionAnswer says that the vnode is free for the next anti-entropy session.
+type EndSessionAnswer struct{}
 
-func (Status) message()            {}
-func (BeginExchange) message()     {}
-func (StatusAnswer) message()      {}
-func (Sums) message()              {}
-func (SumsAnswer) message()        {}
-func (Entries) message()           {}
-func (EntriesAnswer) message()     {}
-func (Heads) message()             {}
-func (HeadsAnswer) message()       {}
-func (Fetch) message()             {}
-func (FetchAnswer) message()       {}
-func (Transfer) message()          {}
-func (TransferAnswer) message()    {}
-func (AddSeen) message()           {}
-func (AddSeenAnswer) message()     {}
-func (EndExchange) message()       {}
-func (EndExchangeAnswer) message() {}
+func (Status) message()           {}
+func (BeginSession) message()     {}
+func (StatusAnswer) message()     {}
+func (Sums) message()             {}
+func (SumsAnswer) message()       {}
+func (Entries) message()          {}
+func (EntriesAnswer) message()    {}
+func (Heads) message()            {}
+func (HeadsAnswer) message()      {}
+func (Fetch) message()            {}
+func (FetchAnswer) message()      {}
+func (Transfer) message()         {}
+func (TransferAnswer) message()   {}
+func (AddSeen) message()          {}
+func (AddSeenAnswer) message()    {}
+func (EndSession) message()       {}
+func (EndSessionAnswer) message() {}

@@ -48,8 +48,8 @@
 //	Call             member → a member that runs the service       CallAnswer
 //	RedisBatch       member → first owner that answers             RedisAnswer
 //
-//	Anti-entropy (package handoff: Exchange)
-//	BeginExchange    member that compares → its own vnode, peer    StatusAnswer
+//	Anti-entropy (package handoff: Session)
+//	BeginSession     member that compares → its own vnode, peer    StatusAnswer
 //	Sums             member that compares → both                   SumsAnswer
 //	Entries          member that compares → both                   EntriesAnswer
 //	ChangedKeys      member that compares → both                   ChangedKeysAnswer
@@ -58,7 +58,7 @@
 //	Fetch            member that compares → the one that has more  FetchAnswer
 //	Transfer         member that compares → the one that has less  TransferAnswer
 //	AddSeen          member that compares → both                   AddSeenAnswer
-//	EndExchange      member that compares → both                   EndExchangeAnswer
+//	EndSession       member that compares → both                   EndSessionAnswer
 //
 //	Move a slot (package handoff: Move)
 //	BeginMove        old owner → new owner                         BeginMoveAnswer

@@ -100,11 +100,11 @@ func TestRemovedSuspectIsNotTakenForDeleted(t *testing.T) {
 func TestSparseTreesAreBuiltFromTheObjectsThatSurviveALoss(t *testing.T) {
 	b := newOwner(t)
 	b.do(set("k", "v"))
-	roots := b.do(replica.BeginExchange{}).(replica.StatusAnswer).Roots
+	roots := b.do(replica.BeginSession{}).(replica.StatusAnswer).Roots
 	b.restart()
 	b.lose()
 	b.do(replica.LossStatus{HasTrees: true})
-	b.equal("roots", b.do(replica.BeginExchange{}).(replica.StatusAnswer).Roots, roots)
+	b.equal("roots", b.do(replica.BeginSession{}).(replica.StatusAnswer).Roots, roots)
 	b.equal("trees", b.machine.CheckTrees(b.disk), nil)
 }
 

@@ -58,9 +58,9 @@ func (p *partition) status() error {
 	return nil
 }
 
-// beginExchange begins an anti-entropy session with the sender, and answers like the method status.
+// beginSession begins an anti-entropy session with the sender, and answers like the method status.
 // It fails if another session is in progress.
-func (p *partition) beginExchange(from ring.MemberID) error {
+func (p *partition) beginSession(from ring.MemberID) error {
 	if err := p.ownership.checkComparable(); err != nil {
 		return err
 	}
@@ -81,11 +81,11 @@ func (p *partition) extendSession(from ring.MemberID) {
 	}
 }
 
-func (p *partition) endExchange(from ring.MemberID) error {
+func (p *partition) endSession(from ring.MemberID) error {
 	if p.session.with == from {
 		p.session = antiEntropySession{}
 	}
-	p.answerNow(replica.EndExchangeAnswer{})
+	p.answerNow(replica.EndSessionAnswer{})
 	return nil
 }
 

@@ -9,20 +9,20 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// TestOneExchangeAtATime checks that only the partner's messages prolong or end an exchange.
-func TestOneExchangeAtATime(t *testing.T) {
+// TestOneSessionAtATime checks that only the partner's messages prolong or end a session.
+func TestOneSessionAtATime(t *testing.T) {
 	b := newOwner(t)
-	begin := replica.BeginExchange{}
+	begin := replica.BeginSession{}
 	for _, m := range []replica.Message{begin, begin, replica.Sums{}, replica.Entries{}, replica.Heads{}, replica.Fetch{}, replica.Transfer{}} {
 		b.do(sentBy{other, m})
 		b.now = b.now.Add(14 * time.Second)
-		b.do(sentBy{third, replica.EndExchange{}})
+		b.do(sentBy{third, replica.EndSession{}})
 		b.refuses(replica.KindOverloaded, sentBy{third, begin})
 	}
 	b.do(sentBy{third, replica.Sums{}})
 	b.now = b.now.Add(time.Second)
 	b.do(sentBy{third, begin})
-	b.do(sentBy{third, replica.EndExchange{}})
+	b.do(sentBy{third, replica.EndSession{}})
 	b.do(sentBy{other, begin})
 }
 
@@ -41,7 +41,7 @@ func TestSumsAddUpToTheRoot(t *testing.T) {
 	b.equal("roots", b.status().Roots, []replica.Root{root})
 }
 
-// TestContextsAreShortened writes a key that has a long context and changes after every exchange.
+// TestContextsAreShortened writes a key that has a long context and changes after every session.
 func TestContextsAreShortened(t *testing.T) {
 	for _, c := range []struct {
 		name, key   string

@@ -73,7 +73,7 @@ func messagesForOwner(b *bench) []replica.Message {
 		replica.ClearType{Name: "old", Number: 1},
 		replica.DropSurplus{OwnersChanged: b.config.Ring.OwnersChanged(partition)},
 		replica.WatchTransactions{ID: 1},
-		replica.EndExchange{},
+		replica.EndSession{},
 		replica.HintCount{},
 		replica.BuildIndexes{},
 		replica.SweepIndexes{},

@@ -105,7 +105,7 @@ func (b *bench) erase(key string) {
 	b.do(m)
 }
 
-// giveTo does what an exchange does, for the given keys.
+// giveTo does what a session does, for the given keys.
 func (b *bench) giveTo(to *bench, keys ...string) {
 	b.t.Helper()
 	for _, k := range keys {

@@ -34,7 +34,7 @@ func (o *ownership) admitToCopy(m replica.Message) bool {
 		// After a cancelled handoff, the old owner may still send keys that are not n=all. Refuse them,
 		// because nothing would ever remove them.
 		return isCopy && !slices.ContainsFunc(m.Items, func(item replica.Item) bool { return !isCopied(item.Key) })
-	case replica.BeginExchange:
+	case replica.BeginSession:
 		return true
 	case replica.Status, replica.ScanHeads, replica.Reap:
 		return isCopy
@@ -78,7 +78,7 @@ func (p *partition) becomeCopy(env *replica.Envelope) error {
 	self := p.view.Self
 	switch env.Message.(type) {
 	case replica.Store:
-	case replica.BeginExchange:
+	case replica.BeginSession:
 		if env.From == self {
 			return nil // this session only hands a former owner's data to the current owners
 		}

@@ -75,7 +75,7 @@ func TestWrongClockDestroysNothing(t *testing.T) {
 		"request ids are closed": func(b *bench) func() bool {
 			requestTime := b.now
 			return func() bool {
-				return b.do(replica.BeginExchange{}).(replica.StatusAnswer).Closed >= requestTime.UnixMilli()
+				return b.do(replica.BeginSession{}).(replica.StatusAnswer).Closed >= requestTime.UnixMilli()
 			}
 		},
 	}

@@ -97,11 +97,11 @@ func (b *bench) compared(seen causal.Vector, closed time.Time) {
 		r.Envelope.From = other
 		return r
 	}
-	captured := b.ask(from(replica.BeginExchange{})).(replica.StatusAnswer)
+	captured := b.ask(from(replica.BeginSession{})).(replica.StatusAnswer)
 	if a, ok := b.ask(from(replica.AddSeen{From: other, Incarnation: captured.Incarnation, Seen: seen, Complete: true, Closed: closed.UnixMilli()})).(replica.AddSeenAnswer); !ok {
 		b.t.Fatalf("the comparison counts for nothing: %+v", a)
 	}
-	b.ask(from(replica.EndExchange{}))
+	b.ask(from(replica.EndSession{}))
 }
 
 // TestRecordsAreSummedUp: increments are folded once every owner has closed their time. Each counts once, and their
@@ -250,17 +250,17 @@ func TestClearBesideFolding(t *testing.T) {
 		gotValue, gotRecords, gotFolded, _ := b.counted()
 		b.equal("value, records, sum", []any{gotValue, gotRecords, gotFolded}, []any{value, records, folded})
 	}
-	exchange := func() { b.exchanged(b.status().Seen, other, third) }
-	exchange()
+	session := func() { b.exchanged(b.status().Seen, other, third) }
+	session()
 	check(2, 2, true)
-	exchange()
+	session()
 	check(2, 0, true)
 	for i, w := range removals {
 		b.do(replica.Coordinate{Write: w})
 		check(int64(1-i), i+1, true)
 	}
 	check(0, 2, true)
-	exchange()
+	session()
 	check(0, 0, true)
 	check(0, 0, false)
 }
@@ -269,15 +269,15 @@ func TestClearBesideFolding(t *testing.T) {
 func TestOnlyEarlierIncrementsKeepAClearedSum(t *testing.T) {
 	for _, hasEarlier := range []bool{false, true} {
 		b := newOwner(t)
-		exchangeAndReap := func() {
+		sessionAndReap := func() {
 			b.exchanged(b.status().Seen, other, third)
 			b.reap()
 		}
 		b.count(b.now)
 		b.now = b.now.Add(2 * window)
-		exchangeAndReap()
+		sessionAndReap()
 		if !hasEarlier {
-			exchangeAndReap()
+			sessionAndReap()
 		}
 		sum := object(t, b.do(replica.Read{Key: counterPart(crdt.Folded()), Full: true}))
 		meta, err := crdt.RemovalMeta(string(crdt.Folded().Append(nil)), sum.Siblings)
@@ -287,7 +287,7 @@ func TestOnlyEarlierIncrementsKeepAClearedSum(t *testing.T) {
 		}})
 		b.now = b.now.Add(time.Second)
 		b.count(b.now)
-		exchangeAndReap()
+		sessionAndReap()
 		value, _, hasSum, _ := b.counted()
 		b.equal("value, sum", []any{value, hasSum}, []any{1, hasEarlier})
 	}

@@ -171,7 +171,7 @@ func (b *bench) shows(m replica.Message, want string) {
 	b.equal("values", got, want)
 }
 
-// exchanged ends exchanges with complete owners that have seen the given writes.
+// exchanged ends sessions with complete owners that have seen the given writes.
 func (b *bench) exchanged(seen causal.Vector, with ...ring.MemberID) {
 	b.t.Helper()
 	for _, id := range with {

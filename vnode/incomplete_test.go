@@ -29,7 +29,7 @@ func TestOperatorAcceptsNoLossOfACopy(t *testing.T) {
 	b := newOutsider(t)
 	b.addType("all", replica.CopyClass(3))
 	b.install()
-	incarnation := b.do(sentBy{other, replica.BeginExchange{}}).(replica.StatusAnswer).Incarnation
+	incarnation := b.do(sentBy{other, replica.BeginSession{}}).(replica.StatusAnswer).Incarnation
 	for _, incomplete := range []ring.MemberID{other, third, fourth} {
 		b.do(sentBy{incomplete, replica.AddSeen{From: incomplete, Incarnation: incarnation, Closed: 1}})
 	}
@@ -109,10 +109,10 @@ func (b *bench) loseWhileRunning(k replica.Key) {
 func TestLossEndsTheAntiEntropySession(t *testing.T) {
 	b := newOwner(t)
 	b.do(set("k", "v"))
-	b.do(sentBy{other, replica.BeginExchange{}})
-	b.refuses(replica.KindOverloaded, sentBy{third, replica.BeginExchange{}})
+	b.do(sentBy{other, replica.BeginSession{}})
+	b.refuses(replica.KindOverloaded, sentBy{third, replica.BeginSession{}})
 	b.loseWhileRunning(keyNamed("k"))
-	b.do(sentBy{third, replica.BeginExchange{}})
+	b.do(sentBy{third, replica.BeginSession{}})
 }
 
 // The disk may have lost hints too. A later dot of their actor would cover them.

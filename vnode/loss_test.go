@@ -37,7 +37,7 @@ func TestIncompleteVnode(t *testing.T) {
 		gone := b.dot(set("deleted", ""))
 		b.exchanged(covering(gone), other, other, fourth)
 		b.equal("closed time", b.status().Closed, b.now.Add(-window).UnixMilli())
-		b.do(replica.AddSeen{From: third, Incarnation: b.status().Incarnation}) // hints, no exchange
+		b.do(replica.AddSeen{From: third, Incarnation: b.status().Incarnation}) // hints, no session
 		b.answers(replica.AcceptLoss{}, replica.LossAnswer{Loss: replica.LossMending})
 		for _, incomplete := range []ring.MemberID{other, third} {
 			b.do(replica.AddSeen{From: incomplete, Incarnation: b.status().Incarnation, Seen: covering(gone), Closed: 1})
@@ -114,7 +114,7 @@ func TestCorruptMetadata(t *testing.T) {
 	b := newOwner(t)
 	first := b.dot(set("k", "v"))
 	b.exchanged(covering(foreign(1)), other)
-	before := b.do(replica.BeginExchange{}).(replica.StatusAnswer)
+	before := b.do(replica.BeginSession{}).(replica.StatusAnswer)
 	b.restart()
 	for _, name := range []string{"seen", "actor.3", "closed", "trees"} {
 		b.corrupt(metaKey(name))

@@ -52,7 +52,7 @@ var readsOfData = []replica.Message{
 	replica.List{Type: "default", Buckets: true},
 	replica.Parts{Key: testKey("k")},
 	replica.Status{},
-	replica.BeginExchange{},
+	replica.BeginSession{},
 	replica.Sums{Class: 3, Ranges: []replica.LeafRange{allLeaves}},
 	replica.Entries{Class: 3, Leaves: []uint32{0, 1, 2, 3}},
 	replica.Heads{Keys: []replica.Key{testKey("k")}},

@@ -35,7 +35,7 @@ func (b *bench) assign(slot int, owner ring.MemberID, move uint64) {
 func (b *bench) servesNoClient() {
 	b.t.Helper()
 	b.refuses(replica.KindNotOwner, get("k"), set("k", "v"), replicated("k", "v", foreign(9)), replica.List{}, replica.Parts{},
-		replica.Reap{}, replica.ScanHeads{}, sentBy{other, replicated("k", "v", foreign(9))}, sentBy{third, replica.BeginExchange{}})
+		replica.Reap{}, replica.ScanHeads{}, sentBy{other, replicated("k", "v", foreign(9))}, sentBy{third, replica.BeginSession{}})
 }
 
 // newFormerOwner returns a member whose slot move 5 took away. It still has the key.
@@ -63,7 +63,7 @@ func TestSlotArrives(t *testing.T) {
 	b.answers(begin, replica.BeginMoveAnswer{})
 	b.crash()
 	b.answers(sentBy{other, transferOf(5, x, y)}, replica.TransferAnswer{Changed: 2})
-	b.answers(sentBy{other, transferOf(0, x)}, replica.TransferAnswer{}) // an exchange does not move the cursor
+	b.answers(sentBy{other, transferOf(0, x)}, replica.TransferAnswer{}) // a session does not move the cursor
 	b.do(sentBy{other, transferOf(5)})
 	earlier := incarnation()
 	b.crash()
@@ -142,7 +142,7 @@ func TestLeftoversAreDropped(t *testing.T) {
 	b.noticed(vnode.NoticeDropped, 1)
 	for range 2 {
 		b.refuses(replica.KindAborted, replica.AddSeen{Incarnation: incarnation})
-		b.refuses(replica.KindNotOwner, transferOf(0, replicated("late", "v", foreign(1)))) // of an exchange from before the move
+		b.refuses(replica.KindNotOwner, transferOf(0, replicated("late", "v", foreign(1)))) // of a session from before the move
 		b.answers(replica.Leftovers{}, replica.LeftoversAnswer{})
 		b.answers(replica.Status{}, replica.StatusAnswer{Incarnation: b.status().Incarnation, HasKeyLog: true})
 		b.shows(hinted{get("k")}, "[hint]")
@@ -183,12 +183,12 @@ func TestRebuild(t *testing.T) {
 // TestCopy follows the copy of an n=all type at a member that has lost its slot.
 func TestCopy(t *testing.T) {
 	write := replicated("all/k", "v", foreign(1))
-	newOutsider(t).refuses(replica.KindNotOwner, sentBy{other, replica.BeginExchange{}})
+	newOutsider(t).refuses(replica.KindNotOwner, sentBy{other, replica.BeginSession{}})
 	b := newFormerOwner(t, "k")
 	b.addType("all", 4)
 	b.install()
-	b.refuses(replica.KindNotOwner, write, sentBy{other, replica.BeginExchange{}})
-	b.do(replica.BeginExchange{})
+	b.refuses(replica.KindNotOwner, write, sentBy{other, replica.BeginSession{}})
+	b.do(replica.BeginSession{})
 	b.do(replica.DropLeftovers{Fence: 5})
 	b.refuses(replica.KindNotOwner, get("all/k"), replica.Parts{Key: write.Key}, replica.ScanHeads{}, sentBy{other, replica.Heads{}})
 	b.do(write)

@@ -102,7 +102,7 @@ func TestOtherOwnerTakesOffersOnlyForNewKeys(t *testing.T) {
 	b.answers(replica.Accept{Key: keyNamed("strict/new"), Object: offer.Object, IsOffer: true}, replica.Accepted{})
 }
 
-// Otherwise every offer would be refused until the next exchange.
+// Otherwise every offer would be refused until the next session.
 func TestRefusedOfferTellsOfClosedTerms(t *testing.T) {
 	b := newStrictOwner(t, self, other, third)
 	closed := register.TermEnd(b.winSharedTerm("first", true))

@@ -74,13 +74,13 @@ func TestRequestsOnceAtOnce(t *testing.T) {
 func TestRequestTimes(t *testing.T) {
 	b := newOwner(t)
 	b.step(vnode.Clock{Behind: time.Hour})
-	b.do(replica.BeginExchange{})
+	b.do(replica.BeginSession{})
 	requestTime := func(d time.Duration) replica.Message { return setOnce(set("k", "v"), b.now.Add(time.Hour+d)) }
 	b.refuses(replica.KindInvalid, requestTime(-window), requestTime(time.Minute+time.Millisecond))
 	b.do(requestTime(-window + time.Millisecond))
 	b.do(requestTime(time.Minute))
 	b.step(vnode.Clock{}) // the clock goes back, so another owner may still take the request
-	b.do(replica.BeginExchange{})
+	b.do(replica.BeginSession{})
 	b.refuses(replica.KindNotOwner, requestTime(-window))
 }
 

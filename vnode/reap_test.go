@@ -77,7 +77,7 @@ func TestTombstoneWaitsForEveryOwnerOfItsClass(t *testing.T) {
 	want(0, 2, 1)
 	all := b.status().Seen.With(foreign(1))
 	b.exchanged(all, other)
-	b.do(replica.AddSeen{From: third, Incarnation: b.status().Incarnation, Seen: all}) // hints, no exchange
+	b.do(replica.AddSeen{From: third, Incarnation: b.status().Incarnation, Seen: all}) // hints, no session
 	want(1, 1, 0)
 	b.equal("roots", b.status().Roots, "[]")
 	b.exchanged(all, third)

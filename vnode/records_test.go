@@ -73,7 +73,7 @@ func writeRecords(t *testing.T) *bench {
 	hints := ask(self, partition, true, replica.Hints{Limit: 1}).(replica.HintsAnswer).Hints
 	ask(self, partition, true, replica.DropHints{Incarnation: 1, Keys: []replica.Key{hints[0].Item.Key}, Versions: []uint64{hints[0].Version}})
 
-	captured := ask(other, partition, false, replica.BeginExchange{}).(replica.StatusAnswer)
+	captured := ask(other, partition, false, replica.BeginSession{}).(replica.StatusAnswer)
 	elsewhere := causal.Dot{Actor: replica.NewActor(77, 2), Counter: 4}
 	ask(other, partition, false, replica.AddSeen{From: other, Incarnation: captured.Incarnation, Seen: causal.Vector{}.With(elsewhere)})
 

@@ -69,7 +69,7 @@ func TestBucketTypesAfterARecovery(t *testing.T) {
 		b.sync()
 	}
 	classes := func() (classes []int) {
-		for _, r := range b.step(request("c", replica.BeginExchange{}))["c"][0].(replica.StatusAnswer).Roots {
+		for _, r := range b.step(request("c", replica.BeginSession{}))["c"][0].(replica.StatusAnswer).Roots {
 			classes = append(classes, r.Class)
 		}
 		return classes
@@ -124,8 +124,8 @@ func TestOlderRings(t *testing.T) {
 	b.step(old)
 	r := read("r", "k")
 	b.equal("changed owners", b.ask(r).(replica.Failure).Err.Kind, replica.KindStaleRing)
-	r.Envelope.ID, r.Envelope.From, r.Envelope.Partition, r.Envelope.Message = 7, other, 2, replica.EndExchange{}
-	want := replica.Envelope{ID: 7, From: self, To: other, Epoch: b.config.Ring.Epoch(), Partition: 2, Message: replica.EndExchangeAnswer{}}
+	r.Envelope.ID, r.Envelope.From, r.Envelope.Partition, r.Envelope.Message = 7, other, 2, replica.EndSession{}
+	want := replica.Envelope{ID: 7, From: self, To: other, Epoch: b.config.Ring.Epoch(), Partition: 2, Message: replica.EndSessionAnswer{}}
 	b.ask(r) // loads the vnode
 	b.equal("same owners", b.machine.Step(b.now, []vnode.Event{r}, b.disk).Answers[0].Envelope, want)
 	r.Envelope.Partition = 8

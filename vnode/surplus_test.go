@@ -88,7 +88,7 @@ func TestSurplusIsDropped(t *testing.T) {
 	b.shows(get("pair/k"), "["+largeValue+"]")
 	b.do(replica.DropSurplus{OwnersChanged: b.config.Ring.OwnersChanged(partition)})
 	for range 2 {
-		b.refuses(replica.KindNotOwner, transferOf(0, replicated("pair/late", "v", foreign(1)))) // of an exchange from before
+		b.refuses(replica.KindNotOwner, transferOf(0, replicated("pair/late", "v", foreign(1)))) // of a session from before
 		b.answers(replica.Surplus{}, replica.SurplusAnswer{})
 		b.shows(get("k"), "[v]")
 		b.shows(get("pair/k"), "none")

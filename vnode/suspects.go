@@ -22,7 +22,7 @@ func (o *ownership) checkNoSuspects(m replica.Message) error {
 	}
 	const reason = "member %v has lost disk blocks of partition %d, and has not yet verified the affected keys against the other owners"
 	switch m := m.(type) {
-	case replica.BeginExchange, replica.Fetch, replica.ScanObjects, replica.ReadObjects, replica.Surplus:
+	case replica.BeginSession, replica.Fetch, replica.ScanObjects, replica.ReadObjects, replica.Surplus:
 		return replica.ReasonBeingCompared.Errorf(reason, o.view.Self, o.id)
 	case replica.ScanVersions:
 		if m.WithObjects {

@@ -139,7 +139,7 @@ func TestVersionsChangeNothingButReads(t *testing.T) {
 					late, sent = append(late, store), nil
 				case 1:
 					sent, late = append(sent, late...), sent
-				case 2: // as if an exchange had shown that the write was replaced
+				case 2: // as if a session had shown that the write was replaced
 					sent = []replica.Message{replica.AddSeen{Incarnation: with.status().Incarnation, Seen: from.status().Seen}, store}
 				}
 				for _, c := range coordinators {

@@ -131,7 +131,7 @@ func (m *Machine) compare(c Compare) {
 	if m.losses.lacking[pair.Partition] != nil {
 		secondLook = 0 // don't wait for writes in flight: most differences are due to the data loss
 	}
-	x := handoff.NewExchange(handoff.ExchangeConfig{
+	x := handoff.NewSession(handoff.SessionConfig{
 		Partition:     pair.Partition,
 		Self:          m.config.Self,
 		Peer:          pair.Peer,

@@ -38,7 +38,7 @@ func TestBusyPartitionsAreComparedLater(t *testing.T) {
 
 // comparisons counts the comparisons of p with a peer since the last call.
 func (h *harness) comparisons(p ring.PartitionID, peer ring.MemberID) (n int) {
-	for _, x := range taken[*handoff.Exchange](h) {
+	for _, x := range taken[*handoff.Session](h) {
 		if x.Progress().Partition == p && x.Progress().To == peer {
 			n++
 		}
@@ -54,10 +54,10 @@ func TestComparisonsArePacedByTheirOutcome(t *testing.T) {
 		perMinute int
 	}{
 		{"agreed", func(*harness) {}, 1},
-		{"failed", func(h *harness) { always[replica.BeginExchange](h, 5, nil) }, 12},
+		{"failed", func(h *harness) { always[replica.BeginSession](h, 5, nil) }, 12},
 		{"a key was left out", func(h *harness) { h.corruptAtPeers(5) }, 12},
 		{"busy", func(h *harness) {
-			always[replica.BeginExchange](h, 5, replica.Failure{Err: replica.Errorf(replica.KindOverloaded, "busy")})
+			always[replica.BeginSession](h, 5, replica.Failure{Err: replica.Errorf(replica.KindOverloaded, "busy")})
 		}, 60},
 		{"the peer is down", func(h *harness) { h.down[memberC] = true }, 0},
 	} {
@@ -126,7 +126,7 @@ func TestComparisonOnRequest(t *testing.T) {
 	h.err = nil
 	h.step(c)
 	h.want("partition, busy, failed", ends, "[[0 true true] [0 true true] [5 false true] [5 false false]]")
-	h.wantExchange(taken[*handoff.Exchange](h)[0], handoff.ExchangeConfig{
+	h.wantSession(taken[*handoff.Session](h)[0], handoff.SessionConfig{
 		Partition: 5, Peer: memberC, PeerSlot: 3, BucketType: "all", Class: 4, SecondLook: handoff.SecondLook,
 	})
 }

@@ -17,7 +17,7 @@ type Config struct {
 	// Sending configures how the member sends objects.
 	Sending handoff.Sending
 	// SecondLook is how long an anti-entropy session waits before it compares keys that seem to differ,
-	// so that writes in flight can finish (see handoff.ExchangeConfig).
+	// so that writes in flight can finish (see handoff.SessionConfig).
 	SecondLook time.Duration
 	// Leaves is the number of leaves of a partition's Merkle tree. Zero stands for replica.Leaves; a
 	// simulation has few keys, and uses fewer.

@@ -20,7 +20,7 @@ func NewDrop(
 		Bucket: bucket.Bucket,
 		Owners: clusterState.Ring.FirstOwners(p, clusterState.BucketTypes[bucket.Type].N),
 		Up:     func(id ring.MemberID) bool { return id == c.Self || up(id) },
-		Exchange: handoff.ExchangeConfig{
+		Session: handoff.SessionConfig{
 			Partition:     p,
 			Replicas:      clusterState.Ring.Replicas(),
 			FirstReplicas: clusterState.Ring.FirstReplicas(),

@@ -125,7 +125,7 @@ func (m *Machine) giveTo(
 		})
 		return
 	}
-	x := handoff.NewExchange(handoff.ExchangeConfig{
+	x := handoff.NewSession(handoff.SessionConfig{
 		Partition:     p,
 		Self:          m.config.Self,
 		Peer:          owner,

@@ -71,7 +71,7 @@ func healthy(a Ask) replica.Message {
 	switch a.Message.(type) {
 	case replica.TakeSlot:
 		return replica.BeginMoveAnswer{}
-	case replica.Status, replica.BeginExchange:
+	case replica.Status, replica.BeginSession:
 		return replica.StatusAnswer{Incarnation: 1}
 	case replica.AddSeen:
 		return replica.AddSeenAnswer{}
@@ -322,12 +322,12 @@ func configOf[C any](op handoff.Op) string {
 	panic("the op has no such configuration")
 }
 
-// wantExchange fails the test unless x was made with c, and with what all exchanges of the member share.
-func (h *harness) wantExchange(x *handoff.Exchange, c handoff.ExchangeConfig) {
+// wantSession fails the test unless x was made with c, and with what all sessions of the member share.
+func (h *harness) wantSession(x *handoff.Session, c handoff.SessionConfig) {
 	h.t.Helper()
 	c.Self, c.Replicas, c.Leaves, c.Sending = self, 3, replica.Leaves(partitionsInTests), h.machine.config.Sending
 	c.FirstReplicas = c.Replicas
-	h.want("the exchange", configOf[handoff.ExchangeConfig](x), configOf[handoff.ExchangeConfig](handoff.NewExchange(c)))
+	h.want("the session", configOf[handoff.SessionConfig](x), configOf[handoff.SessionConfig](handoff.NewSession(c)))
 }
 
 // run steps the op of a transfer to its end.
@@ -350,14 +350,14 @@ func (h *harness) run(t Transfer) error {
 	}
 }
 
-// corruptAtPeers gives all other members a corrupt record in p. Exchanges with them end without an error, but
+// corruptAtPeers gives all other members a corrupt record in p. Sessions with them end without an error, but
 // don't agree.
 func (h *harness) corruptAtPeers(p ring.PartitionID) {
 	h.runOps, h.machine.config.Leaves = true, 1
 	on(h, p, func(to ring.MemberID, m replica.Message) replica.Message {
 		sum := uint64(to[0])
 		switch m.(type) {
-		case replica.BeginExchange:
+		case replica.BeginSession:
 			return replica.StatusAnswer{Incarnation: 1, Roots: []replica.Root{{Class: 3, Sum: sum}}}
 		case replica.Sums:
 			return replica.SumsAnswer{Sums: []uint64{sum}}

@@ -146,9 +146,9 @@ func TestRefillsArePaced(t *testing.T) {
 	always[replica.CheckTree](h, 6, replica.Failure{Err: replica.Errorf(replica.KindStorage, "the disk has failed")})
 	h.down[memberA], h.err = true, errFailed
 	h.pass(3 * pace.Refill)
-	all := taken[*handoff.Exchange](h)
+	all := taken[*handoff.Session](h)
 	h.want("failed comparisons", len(all), 3)
-	h.wantExchange(all[0], handoff.ExchangeConfig{Partition: 6, Peer: memberB, SelfSlot: 2, PeerSlot: 1})
+	h.wantSession(all[0], handoff.SessionConfig{Partition: 6, Peer: memberB, SelfSlot: 2, PeerSlot: 1})
 	h.err = nil
 	h.pass(2 * pace.Stuck)
 	h.want("successful comparisons", len(taken[Transfer](h)), 2)
@@ -286,5 +286,5 @@ func TestRefillDoesNotWaitForMoves(t *testing.T) {
 	h.want("moves", len(taken[*handoff.Move](h)), 1)
 	h.setLoss(6, replica.LossMending)
 	h.pass(2 * h.machine.config.Pace.Losses)
-	h.want("comparisons", len(taken[*handoff.Exchange](h)), 1)
+	h.want("comparisons", len(taken[*handoff.Session](h)), 1)
 }

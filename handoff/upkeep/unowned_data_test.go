@@ -155,10 +155,10 @@ func TestFormerOwnerIsComparedWithEachOwner(t *testing.T) {
 	h.arrive(5, 1, memberB, 7)
 	h.leaveBehind(5, 7)
 	h.pass(3 * time.Second)
-	exchanges := taken[*handoff.Exchange](h)
-	h.want("exchanges", len(exchanges), 3)
-	for slot, x := range exchanges {
-		h.wantExchange(x, handoff.ExchangeConfig{Partition: 5, Peer: othersOwn(5)[slot], SelfSlot: 1, PeerSlot: slot, Former: true})
+	sessions := taken[*handoff.Session](h)
+	h.want("sessions", len(sessions), 3)
+	for slot, x := range sessions {
+		h.wantSession(x, handoff.SessionConfig{Partition: 5, Peer: othersOwn(5)[slot], SelfSlot: 1, PeerSlot: slot, Former: true})
 	}
 	h.want("drops", taken[replica.DropLeftovers](h), "[{Fence:7}]")
 }
@@ -166,10 +166,10 @@ func TestFormerOwnerIsComparedWithEachOwner(t *testing.T) {
 // In each of these situations the former owner keeps its data, and goes on trying.
 func TestFormerOwnerKeepsItsData(t *testing.T) {
 	for name, arrange := range map[string]func(*harness){
-		"the exchanges fail":            func(h *harness) { h.err = errFailed },
-		"the exchanges leave out a key": func(h *harness) { h.corruptAtPeers(5); h.leaveBehind(5, 7) },
-		"its vnode does not answer":     func(h *harness) { always[replica.Leftovers](h, 5, nil) },
-		"a slot is moving to it":        func(h *harness) { h.setMoves(replica.Move{Number: 8, Partition: 5, From: memberA, To: self}) },
+		"the sessions fail":            func(h *harness) { h.err = errFailed },
+		"the sessions leave out a key": func(h *harness) { h.corruptAtPeers(5); h.leaveBehind(5, 7) },
+		"its vnode does not answer":    func(h *harness) { always[replica.Leftovers](h, 5, nil) },
+		"a slot is moving to it":       func(h *harness) { h.setMoves(replica.Move{Number: 8, Partition: 5, From: memberA, To: self}) },
 		"a slot will move to it": func(h *harness) {
 			h.setMoves(replica.Move{Number: 8, Partition: 5, From: memberB, To: memberC}, replica.Move{Number: 9, Partition: 5, From: memberA, To: self})
 		},

@@ -64,12 +64,12 @@ func TestRepairRequests(t *testing.T) {
 		}
 	})
 	t.Run("repair", func(t *testing.T) {
-		membertest.Refuse[replica.BeginExchange](t, c.Filters[b], replica.KindStorage, 1)
+		membertest.Refuse[replica.BeginSession](t, c.Filters[b], replica.KindStorage, 1)
 		failed := repair(reports.RepairScope{Partition: &p})
 		expect.Equal(t, "sessions", []int{failed.SessionsTotal, failed.SessionsDone, failed.SessionsFailed}, []int{1, 0, 1})
 		expect.Says(t, failed.LastError, "refused by the test")
 
-		membertest.Refuse[replica.BeginExchange](t, c.Filters[b], replica.KindOverloaded, 1) // a busy vnode is asked again
+		membertest.Refuse[replica.BeginSession](t, c.Filters[b], replica.KindOverloaded, 1) // a busy vnode is asked again
 		one := repair(reports.RepairScope{Partition: &p, BucketType: "other"})
 		for i, k := range keys {
 			expect.Equal(t, fmt.Sprint("repaired ", k), membertest.Holds(b, k), i == 0)
@@ -106,7 +106,7 @@ func TestRepairRequests(t *testing.T) {
 		expect.Equal(t, "progress", sum, reports.TreeProgress{PartitionsTotal: 8, PartitionsDone: 8, KeysChecked: 8, EntriesWrong: 2, SumsWrong: 1, Wrong: unindexed})
 	})
 	t.Run("Close ends a request", func(t *testing.T) {
-		held := membertest.Hold[replica.BeginExchange](t, c.Filters[b])
+		held := membertest.Hold[replica.BeginSession](t, c.Filters[b])
 		result := wait.Async(func() error { return a.Repair(ctx, reports.RepairScope{}, func(reports.RepairProgress) {}) })
 		wait.Receive(t, "a comparison", held)
 		membertest.Stop(t, a)

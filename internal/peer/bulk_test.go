@@ -44,8 +44,8 @@ func TestBulkHoldsUpNoClient(t *testing.T) {
 func TestBulkAloneIsNotConnected(t *testing.T) {
 	var n network
 	a := startMember(t, &n, 1, echo{}, nil)
-	startMember(t, &n, 2, echo{answer: func(replica.Envelope) replica.Message { return replica.EndExchangeAnswer{} }}, nil)
-	if o := get(t, a.ask(2, 0, replica.EndExchange{}, time.Time{})); o.err != nil {
+	startMember(t, &n, 2, echo{answer: func(replica.Envelope) replica.Message { return replica.EndSessionAnswer{} }}, nil)
+	if o := get(t, a.ask(2, 0, replica.EndSession{}, time.Time{})); o.err != nil {
 		t.Fatal(o.err)
 	}
 	if s := a.statsOf(2); s.Connected != 0 || !s.Bulk || s.RTT != 0 || a.linksUp.Load() != 0 {
@@ -58,7 +58,7 @@ func TestBulkAloneIsNotConnected(t *testing.T) {
 	if a.linksUp.Load() != 0 {
 		t.Error("counted as up")
 	}
-	eagerly.Until(t, "an answer again", func() bool { return get(t, a.ask(2, 0, replica.EndExchange{}, time.Time{})).err == nil })
+	eagerly.Until(t, "an answer again", func() bool { return get(t, a.ask(2, 0, replica.EndSession{}, time.Time{})).err == nil })
 }
 
 // The bulk queue is bounded by itself.

@@ -182,7 +182,7 @@ func (m *owners) sweep() {
 // drop removes the keys of a bucket without tombstones, at the owners that m.at reaches.
 func (m *owners) drop(bucket string) {
 	m.complete(handoff.NewDrop(handoff.DropConfig{
-		Type: replica.DefaultBucketType, Bucket: bucket, Owners: ownerIDs, Up: m.Up, Exchange: exchangeOf(0, 0),
+		Type: replica.DefaultBucketType, Bucket: bucket, Owners: ownerIDs, Up: m.Up, Session: exchangeOf(0, 0),
 	}))
 }
 
@@ -190,13 +190,13 @@ func (m *owners) drop(bucket string) {
 func (m *owners) compare() {
 	for i := range ownerIDs {
 		if i != m.at && m.reaches(i) {
-			m.complete(handoff.NewExchange(exchangeOf(m.at, i)))
+			m.complete(handoff.NewSession(exchangeOf(m.at, i)))
 		}
 	}
 }
 
-func exchangeOf(self, peer int) handoff.ExchangeConfig {
-	return handoff.ExchangeConfig{
+func exchangeOf(self, peer int) handoff.SessionConfig {
+	return handoff.SessionConfig{
 		Self: ownerIDs[self], SelfSlot: self, Peer: ownerIDs[peer], PeerSlot: peer, Replicas: len(ownerIDs), Leaves: ownersLeaves,
 		Sending: handoff.Sending{Throttle: unthrottled{}},
 	}

@@ -67,13 +67,13 @@ func (mr *Runner) transfer(ctx context.Context, t upkeep.Transfer) error {
 	failure := mr.transfers.runAt(ctx, t.Epoch, t.Partition, t.Op)
 	mr.count(t.Op, failure)
 	restore, _ := t.Op.(*handoff.Restore)
-	exchange, _ := t.Op.(*handoff.Exchange)
+	session, _ := t.Op.(*handoff.Session)
 	switch {
 	case failure == nil && restore != nil:
 		event.RecordRestored.Report(mr.log, "partition", t.Partition, "bucket",
 			restore.Key().Bucket, "key", restore.Key().Key)
 	case failure == nil:
-	case ctx.Err() != nil, exchange != nil && exchange.Busy():
+	case ctx.Err() != nil, session != nil && session.Busy():
 		return failure
 	case restore != nil:
 		event.RecordUnrestored.Report(mr.log, "partition", t.Partition, "bucket",

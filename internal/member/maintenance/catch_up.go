@@ -70,7 +70,7 @@ func (mr *Runner) catchUpWith(
 		return fmt.Errorf("the member does not own partition %d", p)
 	}
 	peerSlot, _ := r.SlotOf(p, peer)
-	x := handoff.NewConcurrentExchange(handoff.ExchangeConfig{
+	x := handoff.NewConcurrentSession(handoff.SessionConfig{
 		Partition: p, Self: mr.self, Peer: peer, SelfSlot: ownSlot, PeerSlot: peerSlot,
 		Replicas: r.Replicas(), FirstReplicas: r.FirstReplicas(), Leaves: replica.Leaves(r.Partitions()),
 		SecondLook: catchUpRecheckAfter, Sending: mr.config.Sending,

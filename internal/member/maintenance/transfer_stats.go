@@ -16,7 +16,7 @@ import (
 func (mr *Runner) count(op handoff.Op, failure *replica.Error) {
 	s, p := mr.metrics, op.Progress()
 	switch op := op.(type) {
-	case *handoff.Exchange:
+	case *handoff.Session:
 		if op.Busy() { // a vnode was busy with another anti-entropy session, which is not a failure
 			return
 		}

@@ -8,19 +8,19 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-func packStatus(replica.Status) (*peerpb.BeginExchange, error) {
-	return &peerpb.BeginExchange{StatusOnly: true}, nil
+func packStatus(replica.Status) (*peerpb.BeginSession, error) {
+	return &peerpb.BeginSession{StatusOnly: true}, nil
 }
 
-func packBeginExchange(replica.BeginExchange) (*peerpb.BeginExchange, error) {
-	return new(peerpb.BeginExchange), nil
+func packBeginSession(replica.BeginSession) (*peerpb.BeginSession, error) {
+	return new(peerpb.BeginSession), nil
 }
 
-func unpackBeginExchange(m *peerpb.BeginExchange) (replica.Message, error) {
+func unpackBeginSession(m *peerpb.BeginSession) (replica.Message, error) {
 	if m.GetStatusOnly() {
 		return replica.Status{}, nil
 	}
-	return replica.BeginExchange{}, nil
+	return replica.BeginSession{}, nil
 }
 
 func checkStatusAnswer(m replica.StatusAnswer) error {

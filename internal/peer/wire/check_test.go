@@ -154,7 +154,7 @@ func TestMalformedExchange(t *testing.T) {
 // Each request accepts its own type of answer or a failure, and no other message.
 func TestAnswersOfExchange(t *testing.T) {
 	pairs := [][2]replica.Message{
-		{replica.BeginExchange{}, replica.StatusAnswer{}},
+		{replica.BeginSession{}, replica.StatusAnswer{}},
 		{replica.Sums{}, replica.SumsAnswer{}},
 		{replica.Entries{}, replica.EntriesAnswer{}},
 		{replica.Heads{}, replica.HeadsAnswer{}},
@@ -162,7 +162,7 @@ func TestAnswersOfExchange(t *testing.T) {
 		{replica.Fetch{}, replica.FetchAnswer{}},
 		{replica.Transfer{}, replica.TransferAnswer{}},
 		{replica.AddSeen{}, replica.AddSeenAnswer{}},
-		{replica.EndExchange{}, replica.EndExchangeAnswer{}},
+		{replica.EndSession{}, replica.EndSessionAnswer{}},
 		{replica.BeginMove{}, replica.BeginMoveAnswer{}},
 		{replica.CompleteMove{}, replica.CompleteMoveAnswer{}},
 		{replica.Read{}, replica.ReadAnswer{}},

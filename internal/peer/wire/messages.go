@@ -127,9 +127,9 @@ var descriptors = []Descriptor{
 	{codec: generated(sizeOfRevertAnswer, packRevertAnswer, unpackRevertAnswer)},
 
 	// Anti-entropy.
-	{codec: generated(noBytes, packStatus, unpackBeginExchange), answers: oneOf(replica.StatusAnswer{}), bulk: true},
+	{codec: generated(noBytes, packStatus, unpackBeginSession), answers: oneOf(replica.StatusAnswer{}), bulk: true},
 	{
-		codec:   generated(noBytes, packBeginExchange, unpackBeginExchange),
+		codec:   generated(noBytes, packBeginSession, unpackBeginSession),
 		answers: oneOf(replica.StatusAnswer{}),
 		bulk:    true,
 	},
@@ -198,8 +198,8 @@ var descriptors = []Descriptor{
 		check:   on(checkAddSeen),
 	},
 	{codec: empty[replica.AddSeenAnswer, peerpb.AddSeenAnswer]()},
-	{codec: empty[replica.EndExchange, peerpb.EndExchange](), answers: oneOf(replica.EndExchangeAnswer{}), bulk: true},
-	{codec: empty[replica.EndExchangeAnswer, peerpb.EndExchangeAnswer]()},
+	{codec: empty[replica.EndSession, peerpb.EndSession](), answers: oneOf(replica.EndSessionAnswer{}), bulk: true},
+	{codec: empty[replica.EndSessionAnswer, peerpb.EndSessionAnswer]()},
 
 	// Transfers of objects, and moves of vnodes.
 	{

@@ -74,14 +74,14 @@ var callers = []Plant{
 		Name:    "entries-page-skips-rest-of-leaf",
 		Mistake: "after a full page of tree entries, the comparison goes on with the next leaf and skips what is left of the leaf in which the page ended",
 		Edits: []Edit{{
-			File: "handoff/exchange_tree.go",
+			File: "handoff/session_tree.go",
 			Old: `			rest := ask.Leaves[slices.Index(ask.Leaves, last.Leaf):]
 			x.askEntriesOf(i, replica.Entries{Class: ask.Class, Leaves: rest, Started: true, After: last.Key}, fx)`,
 			New: `			rest := ask.Leaves[slices.Index(ask.Leaves, last.Leaf)+1:]
 			x.askEntriesOf(i, replica.Entries{Class: ask.Class, Leaves: rest}, fx)`,
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted}},
-		Tested:    &Tested{Package: "./handoff", Test: "TestExchangeWithTinyPages"},
+		Tested:    &Tested{Package: "./handoff", Test: "TestSessionWithTinyPages"},
 	},
 	{
 		Name:    "former-owner-trusts-earlier-incarnation",

@@ -90,7 +90,7 @@ var moves = []Plant{
 		Name:    "former-owner-keeps-it-to-itself",
 		Mistake: "a former owner drops its data while owners still lack some, which leaves acknowledged writes on a single disk",
 		Edits: []Edit{{
-			File: "handoff/exchange_objects.go",
+			File: "handoff/session_objects.go",
 			Old:  "toA = toA && !x.config.Former",
 			New:  "toA, toB = toA && !x.config.Former, toB && !x.config.Former",
 		}},

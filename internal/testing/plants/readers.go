@@ -54,12 +54,12 @@ var readers = []Plant{
 		Name:    "skips-what-one-answer-could-not-hold",
 		Mistake: "anti-entropy counts all requested objects as fetched, even those that did not fit into the answer; these later count as deleted",
 		Edits: []Edit{{
-			File: "handoff/exchange_objects.go",
+			File: "handoff/session_objects.go",
 			Old:  `f.keys = f.keys[len(a.Objects):]`,
 			New:  `f.keys = f.keys[len(asked):]`,
 		}},
 		Simulated: &Simulated{Soon: true, Seed: 1798225401003640, Violations: []string{"which was acknowledged or read", stale, counted}},
-		Tested:    &Tested{Package: "./handoff", Test: "TestExchangeOfMoreThanOneAnswerHolds"},
+		Tested:    &Tested{Package: "./handoff", Test: "TestSessionOfMoreThanOneAnswerHolds"},
 	},
 	{
 		Name:    "counts-itself-among-its-sources",

@@ -49,7 +49,7 @@ var repairs = []Plant{
 		Name:    "anti-entropy-one-way",
 		Mistake: "a comparison repairs only the remote owner, but tells both owners that they have everything",
 		Edits: []Edit{{
-			File: "handoff/exchange_objects.go",
+			File: "handoff/session_objects.go",
 			Old: `		if toA {
 			c.toSend[0].add(k, vouched(sides[0], sides[1]))
 		}

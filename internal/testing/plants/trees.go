@@ -27,9 +27,9 @@ var trees = []Plant{
 	},
 	{
 		Name:    "rests-are-not-compared",
-		Mistake: "an exchange takes a quick list for all keys of a leaf: it passes on seen, and a missed write is deleted everywhere",
+		Mistake: "a session takes a quick list for all keys of a leaf: it passes on seen, and a missed write is deleted everywhere",
 		Edits: []Edit{{
-			File: "handoff/exchange_tree.go",
+			File: "handoff/session_tree.go",
 			Old: `			x.compareRests()
 `,
 			New: "",
@@ -41,7 +41,7 @@ var trees = []Plant{
 		Name:    "guess-proves-a-deletion",
 		Mistake: "a logged key whose record the disk has lost is taken for deleted, and is deleted at the other owner",
 		Edits: []Edit{{
-			File: "handoff/exchange_objects.go",
+			File: "handoff/session_objects.go",
 			Old:  "if c.unproven[k] && ",
 			New:  "if false && ",
 		}},
@@ -49,7 +49,7 @@ var trees = []Plant{
 	},
 	{
 		Name:    "replayed-sums-are-trusted",
-		Mistake: "after a crash, a vnode uses sums from a key log with a gap, and exchanges overlook the writes in the gap",
+		Mistake: "after a crash, a vnode uses sums from a key log with a gap, and sessions overlook the writes in the gap",
 		Edits: []Edit{{
 			File: "vnode/internal/tree/checkpoint.go",
 			Old:  "	if slices.Equal(saved.roots(), want) {",

@@ -209,7 +209,7 @@ func (m *member) noteTransfer(p ring.PartitionID, op handoff.Op, failure *replic
 			m.reach("slot handed over")
 			m.handed[p] = m.state.Ring.Epoch()
 		}
-	case *handoff.Exchange:
+	case *handoff.Session:
 		switch _, owner := m.state.Ring.SlotOf(p, m.id); {
 		case failure != nil:
 			m.reach("exchange that failed")

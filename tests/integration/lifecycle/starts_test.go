@@ -53,7 +53,7 @@ func TestAgreedStartIsHeldAgainstAnOlderCopy(t *testing.T) {
 	}
 	defer peers.Close()
 	outcome := make(chan error, 1)
-	peers.Send(replica.Envelope{ID: 1, To: m.ID, Message: replica.BeginExchange{}}, func(_ replica.Envelope, err error) { outcome <- err })
+	peers.Send(replica.Envelope{ID: 1, To: m.ID, Message: replica.BeginSession{}}, func(_ replica.Envelope, err error) { outcome <- err })
 	if err := <-outcome; err == nil || !strings.Contains(err.Error(), "start 1 is recorded") {
 		t.Errorf("a request of its: %v", err)
 	}

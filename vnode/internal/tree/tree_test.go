@@ -165,7 +165,7 @@ func TestScanReturnsALostRecord(t *testing.T) {
 	_, err := o.entries()
 	loss, ok := errors.AsType[*tree.DataLossError](err)
 	if !ok || !loss.MayLackVotes || loss.Refusal == nil {
-		t.Fatalf("got %#v, want a loss that may include votes and ends the exchange", err)
+		t.Fatalf("got %#v, want a loss that may include votes and ends the session", err)
 	}
 	o.trees.Discard()
 	o.Equal("roots of the rebuilt trees", o.roots(), newOwner(t, true, "abcdef").roots())

@@ -26,7 +26,7 @@
 //   - Incomplete vnodes. An owner that lost its store is incomplete, and answers no reads. The
 //     model counts its sources, and the owners that know of a rebuild, against
 //     replica.SourcesNeeded.
-//   - handoff.Exchange. A comparison reads both sides in one step, then sends the object, then the
+//   - handoff.Session. A comparison reads both sides in one step, then sends the object, then the
 //     seen writes. Package model, one folder up, has finer steps.
 //   - Package upkeep. The model says when a member may begin a move, propose its end, take a slot,
 //     compare with the other owners, and drop its leftovers.

@@ -56,7 +56,7 @@ func genExchange(t *rapid.T, kind int) replica.Message {
 	switch kind {
 	case 0:
 		if rapid.Bool().Draw(t, "begin") {
-			return replica.BeginExchange{}
+			return replica.BeginSession{}
 		}
 		return replica.Status{}
 	case 1:
@@ -111,9 +111,9 @@ func genExchange(t *rapid.T, kind int) replica.Message {
 	case 15:
 		return replica.AddSeenAnswer{}
 	case 16:
-		return replica.EndExchange{}
+		return replica.EndSession{}
 	case 17:
-		return replica.EndExchangeAnswer{}
+		return replica.EndSessionAnswer{}
 	case 18:
 		return replica.BeginMove{Move: genMove(t)}
 	case 19:
@@ -157,8 +157,8 @@ func goldenFrame2(t testing.TB) *peerpb.Frame {
 		replica.TransferAnswer{Changed: 300},
 		replica.AddSeen{From: id(9), Incarnation: 0xabcdef, Seen: seen, Complete: true},
 		replica.AddSeenAnswer{},
-		replica.EndExchange{},
-		replica.EndExchangeAnswer{},
+		replica.EndSession{},
+		replica.EndSessionAnswer{},
 	}, true)
 }
 

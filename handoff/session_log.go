@@ -53,10 +53,10 @@ type keyLogSearch struct {
 
 // hasKeyLogs reports whether both sides support key log searches and ordered scans. A vnode
 // whose trees are still dense supports neither.
-func (x *Exchange) hasKeyLogs() bool { return x.sides[0].hasKeyLog && x.sides[1].hasKeyLog }
+func (x *Session) hasKeyLogs() bool { return x.sides[0].hasKeyLog && x.sides[1].hasKeyLog }
 
 // searchesLogs reports whether the next page of the key logs should be read.
-func (x *Exchange) searchesLogs() bool {
+func (x *Session) searchesLogs() bool {
 	return x.hasKeyLogs() && !x.search.isFutile && !x.search.isOver()
 }
 
@@ -66,7 +66,7 @@ func (s *keyLogSearch) isOver() bool {
 }
 
 // askLogs requests the next page of each side's log of changed keys.
-func (x *Exchange) askLogs(fx *Effects) {
+func (x *Session) askLogs(fx *Effects) {
 	s := &x.search
 	s.guesses = make(map[uint32][]replica.Key)
 	for i := range x.sides {
@@ -80,7 +80,7 @@ func (x *Exchange) askLogs(fx *Effects) {
 	}
 }
 
-func (x *Exchange) takeLogPage(i int, a replica.ChangedKeysAnswer) {
+func (x *Session) takeLogPage(i int, a replica.ChangedKeysAnswer) {
 	s := &x.search
 	s.known[i] = a.Known
 	s.isDone[i] = a.Done

@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-func TestExchangeSendsWhatDiffersAndNoMore(t *testing.T) {
+func TestSessionSendsWhatDiffersAndNoMore(t *testing.T) {
 	c := newCluster(t)
 	for i := range 300 {
 		c.put("A", fmt.Sprintf("k%d", i), "old", nil, "B", "C")
@@ -46,7 +46,7 @@ func TestExchangeSendsWhatDiffersAndNoMore(t *testing.T) {
 	wantValues(t, c.values("C", "k305"), "created")
 }
 
-func TestExchangeOfSiblings(t *testing.T) {
+func TestSessionOfSiblings(t *testing.T) {
 	c := newCluster(t)
 	c.put("A", "k", "a", nil)
 	c.put("B", "k", "b", nil)
@@ -64,9 +64,9 @@ func TestExchangeOfSiblings(t *testing.T) {
 	}
 }
 
-// TestExchangeOfMoreThanOneAnswerHolds: an answer to replica.Fetch has no room for all objects. The rest is
+// TestSessionOfMoreThanOneAnswerHolds: an answer to replica.Fetch has no room for all objects. The rest is
 // asked for again. Otherwise, it would count as deleted afterwards.
-func TestExchangeOfMoreThanOneAnswerHolds(t *testing.T) {
+func TestSessionOfMoreThanOneAnswerHolds(t *testing.T) {
 	c := newCluster(t)
 	large := strings.Repeat("x", 300<<10)
 	for i := range 12 {
@@ -83,7 +83,7 @@ func TestExchangeOfMoreThanOneAnswerHolds(t *testing.T) {
 	}
 }
 
-func TestExchangeOfSmallerClasses(t *testing.T) {
+func TestSessionOfSmallerClasses(t *testing.T) {
 	c := newCluster(t)
 	for _, typ := range []string{"default", "pair", "one"} {
 		c.write("A", replica.Write{Key: replica.Key{Type: typ, Bucket: "b", Key: "k"}, Value: []byte(typ)})
@@ -267,15 +267,15 @@ func TestSpentRequestsThatOneOwnerKnows(t *testing.T) {
 	verify()
 }
 
-// After an exchange of one bucket type, no owner is told what the other had seen, and the exchange does not
+// After a session of one bucket type, no owner is told what the other had seen, and the session does not
 // count as one of all keys. An owner that lost its data still waits for that.
-func TestExchangeOfOneTypeDoesNotAgree(t *testing.T) {
+func TestSessionOfOneTypeDoesNotAgree(t *testing.T) {
 	c := newCluster(t)
 	c.put("A", "k", "v", nil, "C")
 	c.host("B").wipe()
-	x := c.exchangeConfig("A", "B")
+	x := c.sessionConfig("A", "B")
 	x.BucketType, x.Class = "default", 3
-	op := handoff.NewExchange(x)
+	op := handoff.NewSession(x)
 	if err := c.run(c.host("A"), op); err != nil {
 		t.Fatal(err)
 	}
@@ -284,32 +284,32 @@ func TestExchangeOfOneTypeDoesNotAgree(t *testing.T) {
 	}
 }
 
-// An owner without room on its disk takes no objects. The exchange then fails. It does not count as busy,
+// An owner without room on its disk takes no objects. The session then fails. It does not count as busy,
 // because it would be tried again at once.
-func TestExchangeWithAFullDiskIsNotBusy(t *testing.T) {
+func TestSessionWithAFullDiskIsNotBusy(t *testing.T) {
 	c := newCluster(t)
 	c.put("A", "k", "v", nil)
 	c.host("B").step(vnode.Room{Level: vnode.RoomNone})
-	x, err := c.exchange("A", "B")
+	x, err := c.session("A", "B")
 	if err == nil || err.Kind != replica.KindOverloaded || x.Busy() {
 		t.Fatalf("%v, busy: %v", err, x.Busy())
 	}
 	c.host("B").step(vnode.Room{Level: vnode.RoomEnough})
-	busy := c.begin("C", c.exchangeOf("B", "C")).landUntil("AddSeen", "C")
-	if x, err = c.exchange("A", "B"); err == nil || err.Kind != replica.KindOverloaded || !x.Busy() {
+	busy := c.begin("C", c.sessionOf("B", "C")).landUntil("AddSeen", "C")
+	if x, err = c.session("A", "B"); err == nil || err.Kind != replica.KindOverloaded || !x.Busy() {
 		t.Fatalf("%v, busy: %v", err, x.Busy())
 	}
 	busy.land()
 }
 
-// An exchange lasts as long as objects are on their way, no matter how slowly. Otherwise, two owners could
+// A session lasts as long as objects are on their way, no matter how slowly. Otherwise, two owners could
 // send the same objects to a third.
 func TestSessionLastsWhileObjectsArrive(t *testing.T) {
 	c := newCluster(t)
 	a, b := c.host("A"), c.host("B")
 	object := causal.AppendObject(nil, c.put("A", "k", "v", nil))
 	capture := func(from *host) bool {
-		_, ok := b.ask(from, false, replica.BeginExchange{}).(replica.StatusAnswer)
+		_, ok := b.ask(from, false, replica.BeginSession{}).(replica.StatusAnswer)
 		return ok
 	}
 	if !capture(a) {

@@ -46,13 +46,13 @@ type orderedScan struct {
 const nearlyFull = 0.75
 
 // isWorthAScan reports whether the given number of differences justifies a scan in key order.
-func (x *Exchange) isWorthAScan(differences int) bool {
+func (x *Session) isWorthAScan(differences int) bool {
 	return x.hasKeyLogs() && !x.scan.isWhole && differences >= max(2, int(x.config.Leaves/leavesPerScan))
 }
 
 // keysAt returns how many keys side i had in the current Merkle tree when the session began, or 0
 // if that is unknown.
-func (x *Exchange) keysAt(i int) int {
+func (x *Session) keysAt(i int) int {
 	keys := x.sides[i].keys
 	if !x.hasKeyLogs() || x.classes[0] >= len(keys) {
 		return 0
@@ -62,7 +62,7 @@ func (x *Exchange) keysAt(i int) int {
 
 // lostKeys estimates how many keys of the current Merkle tree are missing at a side that has lost
 // data.
-func (x *Exchange) lostKeys() int {
+func (x *Session) lostKeys() int {
 	for i := range x.sides {
 		if missing := x.keysAt(1-i) - x.keysAt(i); x.sides[i].incomplete && missing > 0 {
 			return missing
@@ -74,17 +74,17 @@ func (x *Exchange) lostKeys() int {
 // skipsLogs reports whether to go straight to a scan, because the logs of changed keys are unlikely
 // to contain the differing keys. That is the case after data loss, and if an earlier session left a
 // scan unfinished.
-func (x *Exchange) skipsLogs() bool {
+func (x *Session) skipsLogs() bool {
 	hasCursor := x.sides[0].cursor.Class == x.classes[0] || x.sides[1].cursor.Class == x.classes[0]
 	return !x.scan.isRead && x.isWorthAScan(len(x.leaves)) && (hasCursor || x.isWorthAScan(x.lostKeys()))
 }
 
 // makesEqual reports whether the session repairs all differences in both directions. If not, the
 // Merkle trees will still differ after a scan.
-func (x *Exchange) makesEqual() bool { return !x.config.Former && x.config.BucketType == "" }
+func (x *Session) makesEqual() bool { return !x.config.Former && x.config.BucketType == "" }
 
 // beginScan begins a scan, or continues one that an earlier session has left unfinished.
-func (x *Exchange) beginScan() {
+func (x *Session) beginScan() {
 	s := orderedScan{isRunning: true, sentBefore: x.progress.Bytes}
 	if x.keysAt(1) < x.keysAt(0) {
 		s.behind = 1
@@ -104,7 +104,7 @@ func (x *Exchange) beginScan() {
 
 // continueScan performs the next step of the scan. When it is called, the repairs for all earlier
 // pages are durable, or gathered.
-func (x *Exchange) continueScan(fx *Effects) {
+func (x *Session) continueScan(fx *Effects) {
 	s := &x.scan
 	sender := &x.sides[s.behind].sender
 	sender.table.isOn = false
@@ -123,7 +123,7 @@ func (x *Exchange) continueScan(fx *Effects) {
 	}
 }
 
-func (x *Exchange) askAhead(fx *Effects) {
+func (x *Session) askAhead(fx *Effects) {
 	s := &x.scan
 	unpaid := s.read - int(x.progress.Bytes-s.sentBefore)
 	s.sentBefore = x.progress.Bytes
@@ -138,7 +138,7 @@ func (x *Exchange) askAhead(fx *Effects) {
 	})
 }
 
-func (x *Exchange) askBehind(fx *Effects) {
+func (x *Session) askBehind(fx *Effects) {
 	s := &x.scan
 	ask := replica.ScanVersions{Class: x.classes[0], After: s.after, UpTo: s.ahead.UpTo}
 	// The cursor must not pass objects that are only gathered. The last page removes it.
@@ -164,7 +164,7 @@ func (x *Exchange) askBehind(fx *Effects) {
 
 // inPage returns the entries that lie within the current page of the scan, and belong to a Merkle
 // tree leaf whose differing keys are still unknown (x.unexplained).
-func (x *Exchange) inPage(entries []replica.Entry) []replica.Entry {
+func (x *Session) inPage(entries []replica.Entry) []replica.Entry {
 	kept := make([]replica.Entry, 0, len(entries))
 	for _, e := range entries {
 		x.progress.Read += entryBytes(e)
@@ -177,7 +177,7 @@ func (x *Exchange) inPage(entries []replica.Entry) []replica.Entry {
 
 // comparePage queues the keys that differ between the two sides' pages. If a side has lost data,
 // the keys that it lacks are sent without comparing their metadata first.
-func (x *Exchange) comparePage(entries [2][]replica.Entry) {
+func (x *Session) comparePage(entries [2][]replica.Entry) {
 	c := leafChunk{unproven: make(map[replica.Key]bool)}
 	for _, d := range differ(entries) {
 		if d.missingAt != neither && x.sides[d.missingAt].incomplete && x.makesEqual() {
@@ -193,7 +193,7 @@ func (x *Exchange) comparePage(entries [2][]replica.Entry) {
 
 // copyPage decides whether the scan copies, and sends the missing objects if they have come with the
 // page. Otherwise they stay queued, and are fetched.
-func (x *Exchange) copyPage() {
+func (x *Session) copyPage() {
 	s := &x.scan
 	queue, sender := &x.chunk.toSend[s.behind], &x.sides[s.behind].sender
 	s.isCopying = 2*len(queue.keys) > len(s.ahead.Entries)

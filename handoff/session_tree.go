@@ -8,7 +8,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// This file has the steps in which an Exchange descends the Merkle trees to find the keys that
+// This file has the steps in which a Session descends the Merkle trees to find the keys that
 // differ.
 //
 // The leaves that differ first get a *quick* listing: each side lists the keys that it can find
@@ -28,7 +28,7 @@ const (
 // beginClasses lists the Merkle trees to compare: those that both sides store, and that differ.
 // There is one tree per class, the keys with the same replication factor. For a former owner, every
 // non-empty tree counts, because it may still have keys from a replica slot that it owned earlier.
-func (x *Exchange) beginClasses() {
+func (x *Session) beginClasses() {
 	if x.hasGivenAll() {
 		return
 	}
@@ -47,14 +47,14 @@ func (x *Exchange) beginClasses() {
 	}
 }
 
-func (x *Exchange) nextClass() {
+func (x *Session) nextClass() {
 	x.classes = x.classes[1:]
 	x.scan = orderedScan{}
 	x.beginDescent()
 }
 
 // beginDescent starts comparing the current pair of Merkle trees from their roots.
-func (x *Exchange) beginDescent() {
+func (x *Session) beginDescent() {
 	x.stage = descending
 	x.ranges = []replica.LeafRange{{To: x.config.Leaves}}
 	x.unexplained = make(map[uint32]bool)
@@ -62,7 +62,7 @@ func (x *Exchange) beginDescent() {
 }
 
 // endDescent decides what follows once all leaves that differ are known.
-func (x *Exchange) endDescent(now time.Time) {
+func (x *Session) endDescent(now time.Time) {
 	x.stage = comparing
 	x.expected = x.progress.Done + len(x.leaves)
 	switch {
@@ -82,7 +82,7 @@ func (x *Exchange) endDescent(now time.Time) {
 
 // descend compares the hashes in the current pair of Merkle trees, level by level, until it has
 // found all differing leaves.
-func (x *Exchange) descend(now time.Time, fx *Effects) bool {
+func (x *Session) descend(now time.Time, fx *Effects) bool {
 	if len(x.classes) == 0 {
 		if x.hasDescended && x.mayAdopt() {
 			x.confirm(fx)
@@ -118,7 +118,7 @@ func (x *Exchange) descend(now time.Time, fx *Effects) bool {
 
 // compareSums compares the Merkle tree hashes of the two sides for the ranges that were asked for.
 // It records the leaves that differ, and the ranges that have to be looked at in more detail.
-func (x *Exchange) compareSums(asked []replica.LeafRange) bool {
+func (x *Session) compareSums(asked []replica.LeafRange) bool {
 	i := 0
 	for _, r := range asked {
 		for from := r.From; from < r.To; from += r.Part() {
@@ -144,7 +144,7 @@ func (x *Exchange) compareSums(asked []replica.LeafRange) bool {
 
 // indexLeaves asks both sides to index the keys of many differing leaves in a single scan.
 // Otherwise each small batch of leaves would need its own scan.
-func (x *Exchange) indexLeaves(fx *Effects) {
+func (x *Session) indexLeaves(fx *Effects) {
 	leaves := slices.Sorted(maps.Keys(x.unexplained))
 	x.indexed = leaves[:min(len(leaves), indexedLeavesMax)]
 	for _, leaf := range x.indexed {
@@ -161,7 +161,7 @@ func (x *Exchange) indexLeaves(fx *Effects) {
 
 // askEntries asks both sides for the entries of the current batch of leaves (x.chunk), to find the
 // keys that differ.
-func (x *Exchange) askEntries(fx *Effects) {
+func (x *Session) askEntries(fx *Effects) {
 	c := &x.chunk
 	c.listings++
 	c.lastRests = c.rests
@@ -177,7 +177,7 @@ func (x *Exchange) askEntries(fx *Effects) {
 	c.leaves = nil
 }
 
-func (x *Exchange) askEntriesOf(i int, ask replica.Entries, fx *Effects) {
+func (x *Session) askEntriesOf(i int, ask replica.Entries, fx *Effects) {
 	x.waiting++
 	x.calls.sendRetrying(fx, replica.Send{To: x.sides[i].id, Message: ask}, func(
 		_ time.Time, m replica.Message, fx *Effects,
@@ -220,7 +220,7 @@ func (x *Exchange) askEntriesOf(i int, ask replica.Entries, fx *Effects) {
 // tree leaf. A mismatch may be due to concurrent writes. So if the hashes have changed since the
 // last listing, the leaf is listed again after its listed keys have been sent, up to listingsMax
 // times in all.
-func (x *Exchange) compareRests() {
+func (x *Session) compareRests() {
 	c := &x.chunk
 	for _, leaf := range slices.Sorted(maps.Keys(c.rests)) {
 		rests := c.rests[leaf]
@@ -238,7 +238,7 @@ func (x *Exchange) compareRests() {
 
 // keepsChanging reports whether a leaf that still differs is written too often for the differing
 // keys to be found.
-func (x *Exchange) keepsChanging(areRestsChanging bool) bool {
+func (x *Session) keepsChanging(areRestsChanging bool) bool {
 	if x.hasKeyLogs() {
 		return x.search.isOver() // even the newest log page contains a write to this leaf
 	}
@@ -246,7 +246,7 @@ func (x *Exchange) keepsChanging(areRestsChanging bool) bool {
 }
 
 // compareEntries records the listed keys that differ.
-func (x *Exchange) compareEntries() {
+func (x *Session) compareEntries() {
 	c := &x.chunk
 	c.unproven = make(map[replica.Key]bool)
 	c.unlisted = make(map[replica.Key]differingEntry)

@@ -7,7 +7,7 @@ import (
 	"github.com/ringd/ringd/replica/causal"
 )
 
-// This file has the steps in which an Exchange compares the heads of keys that differ, and sends
+// This file has the steps in which a Session compares the heads of keys that differ, and sends
 // objects. A head is an object without its values.
 
 // sendQueue holds the keys whose objects are to be sent to one side.
@@ -22,7 +22,7 @@ type sendQueue struct {
 
 // askHeads fetches the heads (objects without values) of the next differing keys from both sides,
 // and compares them.
-func (x *Exchange) askHeads(fx *Effects) {
+func (x *Session) askHeads(fx *Effects) {
 	c := &x.chunk
 	n := min(len(c.keys), keysAtOnce)
 	keys := c.keys[:n:n]
@@ -55,7 +55,7 @@ func (x *Exchange) askHeads(fx *Effects) {
 
 // compareHeads compares both sides' metadata for the given keys, and queues the objects that each
 // side needs.
-func (x *Exchange) compareHeads(keys []replica.Key) {
+func (x *Session) compareHeads(keys []replica.Key) {
 	c := &x.chunk
 	for i := range c.toSend {
 		c.toSend[i] = sendQueue{dots: make(map[replica.Key][]causal.Dot)}
@@ -107,12 +107,12 @@ func (f *sendQueue) add(k replica.Key, dots []causal.Dot) {
 }
 
 // maySend reports whether there are objects to send to side i, and all objects read earlier have been sent.
-func (x *Exchange) maySend(i int) bool {
+func (x *Session) maySend(i int) bool {
 	return len(x.chunk.toSend[i].keys) > 0 && len(x.sides[i].sender.waiting) == 0
 }
 
 // sendNext reads the next objects for side i from the other side, and gives them to the sender.
-func (x *Exchange) sendNext(i int, fx *Effects) {
+func (x *Session) sendNext(i int, fx *Effects) {
 	f := &x.chunk.toSend[i]
 	asked := f.keys[:min(len(f.keys), keysAtOnce)]
 	if f.single {
@@ -148,7 +148,7 @@ func (x *Exchange) sendNext(i int, fx *Effects) {
 // skipCorrupt handles a Fetch that failed because of a corrupt record; asked is the number of keys
 // in it. If there was a single key, skipCorrupt leaves it out. Otherwise the objects are read one
 // by one from now on, so that only the corrupt one is left out.
-func (x *Exchange) skipCorrupt(f *sendQueue, asked int) {
+func (x *Session) skipCorrupt(f *sendQueue, asked int) {
 	f.single = true
 	if asked == 1 {
 		f.keys, x.clean = f.keys[1:], x.clean && x.config.Former

@@ -11,12 +11,12 @@ import (
 	"github.com/ringd/ringd/replica/causal"
 )
 
-// One exchange brings over every key of every class, also if pages end inside a leaf, and more keys or leaves
+// One session brings over every key of every class, also if pages end inside a leaf, and more keys or leaves
 // differ than are compared at a time.
-func TestExchangeWithTinyPages(t *testing.T) {
+func TestSessionWithTinyPages(t *testing.T) {
 	for _, test := range []struct {
 		leaves  uint32
-		isDense bool // dense trees have no key log, so the exchange lists their entries
+		isDense bool // dense trees have no key log, so the session lists their entries
 	}{{5, false}, {1000, false}, {5, true}, {1000, true}} {
 		c := tinyPages(t)
 		if test.isDense {
@@ -31,30 +31,30 @@ func TestExchangeWithTinyPages(t *testing.T) {
 			c.write([]string{"A", "B"}[i%2], replica.Write{Key: replica.Key{Type: []string{"default", "pair", "all"}[i%3], Bucket: "other", Key: k}, Value: []byte("v")})
 		}
 		began := c.now
-		x, err := c.exchange("A", "B")
+		x, err := c.session("A", "B")
 		wantSame(t, "error, agreed, keys that differed, objects by receiver", []any{err, x.Agreed(), x.Progress().Differed, c.sent}, "[<nil> true 600 map[A:300 B:300]]")
 		wantSame(t, "one pause for each class", c.now.Sub(began), 3*time.Second)
 	}
 }
 
-// An exchange of one bucket type sends only its keys, and does not advance seen.
-func TestExchangeOfOneType(t *testing.T) {
+// A session of one bucket type sends only its keys, and does not advance seen.
+func TestSessionOfOneType(t *testing.T) {
 	c := newCluster(t)
 	c.addType("other", 3)
 	for name := range c.types {
 		c.write("A", replica.Write{Key: replica.Key{Type: name, Bucket: "b", Key: "k"}, Value: []byte("v")})
 	}
-	config := c.exchangeConfig("A", "B")
+	config := c.sessionConfig("A", "B")
 	config.BucketType, config.Class = "default", 3
 	for range 2 {
-		err := c.run(c.host("A"), handoff.NewExchange(config))
+		err := c.run(c.host("A"), handoff.NewSession(config))
 		wantSame(t, "error, objects by receiver, seen advanced", []any{err, c.sent, slices.Contains(c.asked, "AddSeen")}, "[<nil> map[B:1] false]")
 	}
 	wantValues(t, c.values("B", "k"), "v")
 }
 
 // Each side is told the status that the other side had at the beginning, for the classes that both hold.
-func TestExchangeTellsEachSideOfTheOther(t *testing.T) {
+func TestSessionTellsEachSideOfTheOther(t *testing.T) {
 	c := newCluster(t)
 	seen := func(n uint64) causal.Vector { return causal.Vector{{Actor: replica.NewActor(1<<20, 3), Counter: n}} }
 	status := map[string]replica.StatusAnswer{
@@ -79,8 +79,8 @@ func TestExchangeTellsEachSideOfTheOther(t *testing.T) {
 	}
 }
 
-// A corrupt record keeps an exchange from agreeing, unless it belongs to a former owner, where nothing restores it.
-func TestExchangeWithACorruptRecord(t *testing.T) {
+// A corrupt record keeps a session from agreeing, unless it belongs to a former owner, where nothing restores it.
+func TestSessionWithACorruptRecord(t *testing.T) {
 	for _, former := range []bool{false, true} {
 		for _, fault := range []string{"A Heads", "B Heads", "A Fetch"} {
 			c := newCluster(t)
@@ -94,9 +94,9 @@ func TestExchangeWithACorruptRecord(t *testing.T) {
 				}
 				return replica.HeadsAnswer{Heads: []replica.Head{{Bad: true}}}
 			}
-			config := c.exchangeConfig("A", "B")
+			config := c.sessionConfig("A", "B")
 			config.Former = former
-			x := handoff.NewExchange(config)
+			x := handoff.NewSession(config)
 			err := c.run(c.host("A"), x)
 			wantSame(t, fault+": error, agreed, seen advanced", []any{err, x.Agreed(), slices.Contains(c.asked, "AddSeen")}, []any{nil, former && fault[0] == 'A', false})
 		}
@@ -110,7 +110,7 @@ func TestRehearsalThatSkipsALeafPassesOnNoSeenVector(t *testing.T) {
 	var rest uint64
 	c.intercept = func(to *host, m replica.Message) replica.Message {
 		switch m := m.(type) {
-		case replica.Status, replica.BeginExchange:
+		case replica.Status, replica.BeginSession:
 			status := to.ask(c.host("A"), false, m).(replica.StatusAnswer)
 			status.HasKeyLog = false
 			return status
@@ -122,9 +122,9 @@ func TestRehearsalThatSkipsALeafPassesOnNoSeenVector(t *testing.T) {
 		}
 		return nil
 	}
-	config := c.exchangeConfig("A", "B")
+	config := c.sessionConfig("A", "B")
 	config.Rehearsal = true
 	c.asked = nil
-	wantSame(t, "error", c.run(c.host("A"), handoff.NewExchange(config)), nil)
+	wantSame(t, "error", c.run(c.host("A"), handoff.NewSession(config)), nil)
 	wantSame(t, "B has the key, seen advanced", []bool{c.hasRecord("B", "k"), slices.Contains(c.asked, "AddSeen")}, []bool{false, false})
 }

@@ -9,24 +9,24 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Exchange is an anti-entropy session: it compares two owners of a partition, and sends each the
+// Session is an anti-entropy session: it compares two owners of a partition, and sends each the
 // writes that it lacks.
 //
-// First, Exchange records each side's seen vector, which covers the writes that the side has
+// First, Session records each side's seen vector, which covers the writes that the side has
 // merged. Then it compares the two Merkle trees, descends where they differ, and sends objects. At
 // the end, each side has every write that the other's recorded vector covers, and adds that vector
 // to its own.
 //
-// Some keys differ only because a write is on its way to one of the owners. So Exchange pauses between the
+// Some keys differ only because a write is on its way to one of the owners. So Session pauses between the
 // comparison of the hashes and that of the keys. Most of these keys agree by then.
 //
-// To list all keys of a Merkle tree leaf, a vnode may have to scan its partition. So Exchange tries
+// To list all keys of a Merkle tree leaf, a vnode may have to scan its partition. So Session tries
 // cheaper methods first. Each applies to the leaves that are still *unexplained*, meaning that
 // their differing keys are not yet known:
 //
-//  1. It asks what the vnodes can list without a scan (exchange_tree.go).
-//  2. It searches their key logs (exchange_log.go).
-//  3. If many leaves are left, it compares them in key order, and starts over (exchange_scan.go). A
+//  1. It asks what the vnodes can list without a scan (session_tree.go).
+//  2. It searches their key logs (session_log.go).
+//  3. If many leaves are left, it compares them in key order, and starts over (session_scan.go). A
 //     rebuild begins here.
 //  4. It has the vnodes index the remaining leaves, and list all their keys.
 //
@@ -35,10 +35,10 @@ import (
 //   - The peer owns no slot, and holds a copy of the keys with n=all. Both sides get the values
 //     that they lack. But the owner never drops a value because of a copy: it ignores what the copy
 //     has *seen*.
-//   - Self has given its slot away (ExchangeConfig.Former). Then objects are only sent from Self to Peer,
+//   - Self has given its slot away (SessionConfig.Former). Then objects are only sent from Self to Peer,
 //     and neither side changes its seen vector, because Self is about to drop its data.
-type Exchange struct {
-	config   ExchangeConfig
+type Session struct {
+	config   SessionConfig
 	calls    callTable
 	progress Progress
 	sides    [2]antiEntropySide
@@ -46,7 +46,7 @@ type Exchange struct {
 	classes   []int               // the replication classes left to compare; the first is in progress
 	ranges    []replica.LeafRange // the ranges whose sums (hashes) are compared next
 	leaves    []uint32            // the differing leaves of the current Merkle tree
-	recheckAt time.Time           // when the pause set by ExchangeConfig.SecondLook ends
+	recheckAt time.Time           // when the pause set by SessionConfig.SecondLook ends
 	// unexplained is the set of Merkle tree leaves whose hashes differ, and whose differing keys have
 	// not been found yet.
 	unexplained map[uint32]bool
@@ -64,7 +64,7 @@ type Exchange struct {
 	// That is safe, but may send an object twice.
 	isConcurrent bool
 	// hasSkipped is true if a Merkle tree leaf that kept changing was left for a later session (see
-	// ExchangeConfig.Rehearsal).
+	// SessionConfig.Rehearsal).
 	hasSkipped bool
 	// hasDescended is true if Merkle tree hashes were read since the last check that neither side has
 	// restarted or lost data.
@@ -79,8 +79,8 @@ type Exchange struct {
 	err      *replica.Error
 }
 
-// ExchangeConfig says what an Exchange compares, and how.
-type ExchangeConfig struct {
+// SessionConfig says what a Session compares, and how.
+type SessionConfig struct {
 	Partition ring.PartitionID
 	// Self is the member that runs the session, and Peer is the other one. SelfSlot and PeerSlot
 	// are their replica slots in the partition, numbered from 0. If Peer is not an owner and only holds
@@ -111,11 +111,11 @@ type ExchangeConfig struct {
 	Sending   Sending
 }
 
-func (c *ExchangeConfig) classes() replica.Classes {
+func (c *SessionConfig) classes() replica.Classes {
 	return replica.Classes{First: cmp.Or(c.FirstReplicas, c.Replicas), Replicas: c.Replicas}
 }
 
-// SecondLook is the default for ExchangeConfig.SecondLook. It is ample time for a write in flight
+// SecondLook is the default for SessionConfig.SecondLook. It is ample time for a write in flight
 // to reach all owners.
 const SecondLook = 500 * time.Millisecond
 
@@ -177,9 +177,9 @@ type leafChunk struct {
 	toSend           [2]sendQueue // what is to be sent to each side
 }
 
-// NewExchange returns the op that runs an anti-entropy session between c.Self and c.Peer.
-func NewExchange(c ExchangeConfig) *Exchange {
-	x := &Exchange{
+// NewSession returns the op that runs an anti-entropy session between c.Self and c.Peer.
+func NewSession(c SessionConfig) *Session {
+	x := &Session{
 		config:   c,
 		clean:    true,
 		progress: Progress{Kind: KindAntiEntropy, Partition: c.Partition, From: c.Self, To: c.Peer},
@@ -195,16 +195,16 @@ func NewExchange(c ExchangeConfig) *Exchange {
 	return x
 }
 
-// NewConcurrentExchange is like NewExchange, but does not wait for the vnodes' other anti-entropy
+// NewConcurrentSession is like NewSession, but does not wait for the vnodes' other anti-entropy
 // sessions to end. The session fails if either vnode is recovering from data loss.
-func NewConcurrentExchange(c ExchangeConfig) *Exchange {
-	x := NewExchange(c)
+func NewConcurrentSession(c SessionConfig) *Session {
+	x := NewSession(c)
 	x.isConcurrent = true
 	return x
 }
 
 // Progress implements Op.
-func (x *Exchange) Progress() Progress {
+func (x *Session) Progress() Progress {
 	p := x.progress
 	if !x.finished {
 		p.Left = max(x.expected, p.Total) - p.Done
@@ -214,14 +214,14 @@ func (x *Exchange) Progress() Progress {
 
 // Agreed reports whether everything that differed was compared and sent. It is false if only one
 // bucket type was compared. The answer is valid once the session has finished without an error.
-func (x *Exchange) Agreed() bool { return x.clean && x.config.BucketType == "" }
+func (x *Session) Agreed() bool { return x.clean && x.config.BucketType == "" }
 
 // Busy reports whether the session did not begin, because one of the vnodes is in another session
 // or is overloaded. The answer is valid once the session has failed.
-func (x *Exchange) Busy() bool { return x.busy }
+func (x *Session) Busy() bool { return x.busy }
 
 // Step implements Op.
-func (x *Exchange) Step(now time.Time, e replica.Event) Effects {
+func (x *Session) Step(now time.Time, e replica.Event) Effects {
 	var fx Effects
 	if _, ok := e.(replica.Begin); ok {
 		// The peer is asked first. If it is in another session, this vnode need not begin one.
@@ -237,19 +237,19 @@ func (x *Exchange) Step(now time.Time, e replica.Event) Effects {
 	return fx
 }
 
-func (x *Exchange) fail(err *replica.Error, _ *Effects) {
+func (x *Session) fail(err *replica.Error, _ *Effects) {
 	if x.err == nil {
 		x.err = wrapError(x.config.Partition, "anti-entropy", err)
 	}
 }
 
 // ask sends a message to one side. The callback gets the answer, and reports whether it is of the right type.
-func (x *Exchange) ask(i int, m replica.Message, fx *Effects, then func(m replica.Message) bool) {
+func (x *Session) ask(i int, m replica.Message, fx *Effects, then func(m replica.Message) bool) {
 	x.askPaced(i, m, 0, fx, then)
 }
 
 // askPaced is like ask, but first charges the throttle for bytes that were read.
-func (x *Exchange) askPaced(i int, m replica.Message, bytes int, fx *Effects, then func(m replica.Message) bool) {
+func (x *Session) askPaced(i int, m replica.Message, bytes int, fx *Effects, then func(m replica.Message) bool) {
 	x.waiting++
 	x.calls.sendPaced(fx, bytes, replica.Send{
 		To:      x.sides[i].id,
@@ -263,8 +263,8 @@ func (x *Exchange) askPaced(i int, m replica.Message, bytes int, fx *Effects, th
 }
 
 // capture begins the session at one side, and records the status of its vnode.
-func (x *Exchange) capture(i int, fx *Effects) {
-	var begin replica.Message = replica.BeginExchange{}
+func (x *Session) capture(i int, fx *Effects) {
+	var begin replica.Message = replica.BeginSession{}
 	if x.isConcurrent {
 		begin = replica.Status{}
 	}
@@ -275,7 +275,7 @@ func (x *Exchange) capture(i int, fx *Effects) {
 			return false
 		}
 		if a.Incomplete && x.isConcurrent {
-			// A vnode that has lost data may still be rebuilding its Merkle trees. BeginExchange waits for
+			// A vnode that has lost data may still be rebuilding its Merkle trees. BeginSession waits for
 			// that, but the Status request used here does not.
 			x.fail(replica.Errorf(replica.KindUnavailable,
 				"can't compare replicas: member %v lacks data and is still recovering it", x.sides[i].id), fx)
@@ -301,7 +301,7 @@ func (x *Exchange) capture(i int, fx *Effects) {
 
 // advance takes the next step, and reports whether another one can follow at once. It returns false
 // if the session waits for an answer or for the end of the pause.
-func (x *Exchange) advance(now time.Time, fx *Effects) bool {
+func (x *Session) advance(now time.Time, fx *Effects) bool {
 	if x.err == nil {
 		x.calls.sendDelayed(now, x.config.Sending.Throttle, fx)
 		for i := range x.sides {
@@ -344,7 +344,7 @@ func (x *Exchange) advance(now time.Time, fx *Effects) bool {
 }
 
 // rank gives the session the priority of a rebuild if an owner lacks data, whichever side has begun it.
-func (x *Exchange) rank() {
+func (x *Session) rank() {
 	if x.toCopy() || (!x.sides[0].incomplete && !x.sides[1].incomplete) {
 		return
 	}
@@ -356,11 +356,11 @@ func (x *Exchange) rank() {
 }
 
 // toCopy reports whether the peer is not an owner, and only holds a copy of the keys with n=all.
-func (x *Exchange) toCopy() bool { return x.config.PeerSlot == x.config.Replicas }
+func (x *Session) toCopy() bool { return x.config.PeerSlot == x.config.Replicas }
 
 // compare performs the next step in repairing the differing Merkle tree leaves, which it handles in
 // batches. It reports false if it must wait for transfers.
-func (x *Exchange) compare(fx *Effects) bool {
+func (x *Session) compare(fx *Effects) bool {
 	c := &x.chunk
 	switch {
 	case x.maySend(0) || x.maySend(1):
@@ -383,7 +383,7 @@ func (x *Exchange) compare(fx *Effects) bool {
 
 // findMore selects the next batch of differing leaves to compare, or requests the information
 // needed to select it.
-func (x *Exchange) findMore(fx *Effects) {
+func (x *Session) findMore(fx *Effects) {
 	switch {
 	case len(x.leaves) > 0:
 		n := min(len(x.leaves), leavesAtOnce)
@@ -410,7 +410,7 @@ func (x *Exchange) findMore(fx *Effects) {
 
 // confirm fails the session if a side has lost data or restarted since the session began. That
 // side's hashes may now omit a lost write which its recorded seen vector still covers.
-func (x *Exchange) confirm(fx *Effects) {
+func (x *Session) confirm(fx *Effects) {
 	x.hasDescended = false
 	for i := range x.sides {
 		x.ask(i, replica.Status{}, fx, func(m replica.Message) bool {
@@ -426,12 +426,12 @@ func (x *Exchange) confirm(fx *Effects) {
 
 // mayAdopt reports whether the comparison was complete, so that each side may add the other's seen
 // vector to its own.
-func (x *Exchange) mayAdopt() bool { return x.Agreed() && !x.config.Former && !x.hasSkipped }
+func (x *Session) mayAdopt() bool { return x.Agreed() && !x.config.Former && !x.hasSkipped }
 
 // adopt tells each side that it now has all writes that the other had merged when the session
 // began, so that it adds them to its seen vector. This applies only to keys with a replication
 // factor that both sides store, because only those were compared.
-func (x *Exchange) adopt(fx *Effects) {
+func (x *Session) adopt(fx *Effects) {
 	x.stage = adopting
 	if !x.mayAdopt() {
 		return
@@ -459,12 +459,12 @@ func (x *Exchange) adopt(fx *Effects) {
 
 // release ends the session on both sides. Nothing depends on the answers: a vnode that does not get
 // the message ends the session by itself after a while.
-func (x *Exchange) release(fx *Effects) {
+func (x *Session) release(fx *Effects) {
 	x.stage = releasing
 	x.waiting = 0
 	for i := range x.sides {
 		if x.sides[i].captured && !x.isConcurrent {
-			x.calls.send(fx, replica.Send{To: x.sides[i].id, Message: replica.EndExchange{}},
+			x.calls.send(fx, replica.Send{To: x.sides[i].id, Message: replica.EndSession{}},
 				func(time.Time, replica.Message, *Effects) {})
 		}
 	}
