@@ -102,7 +102,7 @@ func TestEveryMessageMayFail(t *testing.T) {
 
 // An answer with fewer or more entries than were asked for fails the op.
 func TestMalformedAnswers(t *testing.T) {
-	for _, bad := range []replica.Message{replica.SumsAnswer{}, replica.HeadsAnswer{}, replica.FetchAnswer{}, replica.FetchAnswer{Objects: make([][]byte, 2)}, replica.ScanHeadsAnswer{}, replica.ScanHeadsAnswer{Keys: make([]replica.Key, 1)}} {
+	for _, bad := range []replica.Message{replica.HashesAnswer{}, replica.HeadsAnswer{}, replica.FetchAnswer{}, replica.FetchAnswer{Objects: make([][]byte, 2)}, replica.ScanHeadsAnswer{}, replica.ScanHeadsAnswer{Keys: make([]replica.Key, 1)}} {
 		c := newCluster(t)
 		c.put("A", "k", "v", nil)
 		for _, op := range []handoff.Op{handoff.NewVerify(c.verifyConfig()), c.sessionOf("A", "B")} {

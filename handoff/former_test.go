@@ -89,7 +89,7 @@ func TestReceiptSparesTheNewOwner(t *testing.T) {
 			c.put("B", "k0001", "written since", nil, "C", "F")
 			sums := 0
 			c.intercept = func(_ *host, m replica.Message) replica.Message {
-				if _, ok := m.(replica.Sums); ok {
+				if _, ok := m.(replica.Hashes); ok {
 					sums++
 				}
 				return nil

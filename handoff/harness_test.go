@@ -500,14 +500,14 @@ func (c *cluster) checkTrees(name string) (keys []replica.Key, sums int) {
 			c.t.Fatalf("%s does not check: %v", name, h.ask(h, false, m))
 		}
 		keys = append(keys, a.Keys...)
-		sums += a.Sums
+		sums += a.Hashes
 		return a
 	}
 	for a := ask(replica.CheckTree{Limit: 100_000}); !a.Done; {
 		a = ask(replica.CheckTree{Limit: 100_000, Started: true, After: a.Last})
 	}
 	for class := 1; class <= replica.CopyClass(3); class++ {
-		ask(replica.CheckSums{Class: class, Range: replica.LeafRange{To: replica.Leaves(partitions)}})
+		ask(replica.CheckHashes{Class: class, Range: replica.LeafRange{To: replica.Leaves(partitions)}})
 	}
 	return keys, sums
 }

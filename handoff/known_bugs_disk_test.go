@@ -93,14 +93,14 @@ func TestLocalReadErrorIsNotTakenForANewVnode(t *testing.T) {
 		"coordinate": replica.Coordinate{Write: replica.Write{Key: key("none"), Request: causal.RequestID{7}}},
 		"capture":    replica.BeginSession{},
 		"adopt":      replica.AddSeen{},
-		"sums":       replica.Sums{Class: 3, Ranges: []replica.LeafRange{{To: replica.Leaves(partitions)}}},
+		"sums":       replica.Hashes{Class: 3, Ranges: []replica.LeafRange{{To: replica.Leaves(partitions)}}},
 		"entries":    replica.Entries{Class: 3, Leaves: []uint32{1}},
 		"reap":       replica.Reap{Limit: 10},
 		"expired":    replica.Expired{Limit: 10},
 		"hints":      replica.Hints{Limit: 10},
 		"count":      replica.HintCount{},
 		"drop":       replica.DropHints{Keys: []replica.Key{key("none")}, Versions: []uint64{1}},
-		"sums check": replica.CheckSums{Class: 3, Range: replica.LeafRange{To: 1}},
+		"sums check": replica.CheckHashes{Class: 3, Range: replica.LeafRange{To: 1}},
 	} {
 		c := newCluster(t)
 		c.put("A", "k", "v", nil, "B", "C")

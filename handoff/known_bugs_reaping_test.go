@@ -190,7 +190,7 @@ func TestReapingAtOneOwnerBeforeAnother(t *testing.T) {
 		if p := x.Progress(); p.Total != 0 || p.Differed != 0 {
 			t.Fatalf("%v: %d keys differed, %d objects were sent", pair, p.Differed, p.Total)
 		}
-		if slices.Contains(c.asked, "Sums") {
+		if slices.Contains(c.asked, "Hashes") {
 			t.Fatalf("%v: their trees differ", pair)
 		}
 	}

@@ -174,9 +174,9 @@ func TestRepairDoesNotChangeWhatItRepaired(t *testing.T) {
 	}
 }
 
-// Two owners have two keys, with the versions swapped. Sums of the versions alone would be equal. So the sums
+// Two owners have two keys, with the versions swapped. Hashes of the versions alone would be equal. So the sums
 // are over keys and versions.
-func TestSumsDifferWhenTwoKeysHaveEachOthersVersions(t *testing.T) {
+func TestHashesDifferWhenTwoKeysHaveEachOthersVersions(t *testing.T) {
 	c := newCluster(t)
 	version := func(actor causal.Actor) []byte {
 		d := causal.Dot{Actor: actor, Counter: 1}
@@ -200,7 +200,7 @@ func TestSumsDifferWhenTwoKeysHaveEachOthersVersions(t *testing.T) {
 
 // The sums in memory always match the index, and the index matches the data, no matter what was written and
 // how the process ended. A wrong sum would hide a difference, or show one for ever.
-func TestSumsAreThoseOfTheData(t *testing.T) {
+func TestHashesAreThoseOfTheData(t *testing.T) {
 	for seed := range uint64(6) {
 		c := newCluster(t)
 		rng := rand.New(rand.NewPCG(seed, 2))
@@ -237,7 +237,7 @@ func TestSumsAreThoseOfTheData(t *testing.T) {
 
 // A process saves its sums at a clean stop. Later ones change data. One of them crashes, and the last stops
 // cleanly without having loaded the sums. The saved sums are then out of date, and must not be used.
-func TestSumsOfAnEarlierIncarnationAreNotTakenUp(t *testing.T) {
+func TestHashesOfAnEarlierIncarnationAreNotTakenUp(t *testing.T) {
 	c := newCluster(t)
 	a := c.host("A")
 	c.put("A", "k", "v", nil)

@@ -44,7 +44,7 @@ type Session struct {
 	sides    [2]antiEntropySide
 
 	classes   []int               // the replication classes left to compare; the first is in progress
-	ranges    []replica.LeafRange // the ranges whose sums (hashes) are compared next
+	ranges    []replica.LeafRange // the ranges whose hashes are compared next
 	leaves    []uint32            // the differing leaves of the current Merkle tree
 	recheckAt time.Time           // when the pause set by SessionConfig.SecondLook ends
 	// unexplained is the set of Merkle tree leaves whose hashes differ, and whose differing keys have
@@ -132,7 +132,7 @@ type antiEntropySide struct {
 	keys        []uint64 // the number of keys in each Merkle tree, by class
 	cursor      replica.ScanCursor
 	roots       map[int]uint64
-	sums        []uint64 // the last answer to replica.Sums
+	hashes      []uint64 // the last answer to replica.Hashes
 	sender      Sender   // sends objects of the other side to this one
 }
 
@@ -292,7 +292,7 @@ func (x *Session) capture(i int, fx *Effects) {
 		s.keys = a.Keys
 		s.cursor = a.Cursor
 		for _, r := range a.Roots {
-			s.roots[r.Class] = r.Sum
+			s.roots[r.Class] = r.Hash
 		}
 		x.progress.Read += int64(16 + 18*len(a.Seen) + 12*len(a.Roots))
 		return true

@@ -100,15 +100,15 @@ func (x *Session) descend(now time.Time, fx *Effects) bool {
 	asked := x.ranges[:n:n]
 	x.ranges = x.ranges[n:]
 	for i := range x.sides {
-		x.ask(i, replica.Sums{Class: x.classes[0], Ranges: asked}, fx, func(m replica.Message) bool {
-			a, ok := m.(replica.SumsAnswer)
+		x.ask(i, replica.Hashes{Class: x.classes[0], Ranges: asked}, fx, func(m replica.Message) bool {
+			a, ok := m.(replica.HashesAnswer)
 			if !ok {
 				return false
 			}
-			x.progress.Read += int64(8 * len(a.Sums))
-			x.sides[i].sums = a.Sums
+			x.progress.Read += int64(8 * len(a.Hashes))
+			x.sides[i].hashes = a.Hashes
 			if x.waiting == 0 && x.err == nil {
-				return x.compareSums(asked)
+				return x.compareHashes(asked)
 			}
 			return true
 		})
@@ -116,20 +116,20 @@ func (x *Session) descend(now time.Time, fx *Effects) bool {
 	return true
 }
 
-// compareSums compares the Merkle tree hashes of the two sides for the ranges that were asked for.
+// compareHashes compares the Merkle tree hashes of the two sides for the ranges that were asked for.
 // It records the leaves that differ, and the ranges that have to be looked at in more detail.
-func (x *Session) compareSums(asked []replica.LeafRange) bool {
+func (x *Session) compareHashes(asked []replica.LeafRange) bool {
 	i := 0
 	for _, r := range asked {
 		for from := r.From; from < r.To; from += r.Part() {
-			if i >= len(x.sides[0].sums) || i >= len(x.sides[1].sums) {
+			if i >= len(x.sides[0].hashes) || i >= len(x.sides[1].hashes) {
 				x.err = replica.Errorf(replica.KindInternal,
 					"partition %d: comparing Merkle trees: too few hashes (%d and %d) for ranges %v",
-					x.config.Partition, len(x.sides[0].sums), len(x.sides[1].sums), asked)
+					x.config.Partition, len(x.sides[0].hashes), len(x.sides[1].hashes), asked)
 				return true
 			}
 			part := replica.LeafRange{From: from, To: min(r.To, from+r.Part())}
-			if x.sides[0].sums[i] != x.sides[1].sums[i] {
+			if x.sides[0].hashes[i] != x.sides[1].hashes[i] {
 				if part.To-part.From == 1 {
 					x.leaves = append(x.leaves, part.From)
 				} else {

@@ -145,7 +145,7 @@ func TestWritesDuringAScan(t *testing.T) {
 	c.host("A").crash() // its sums need a scan too
 	i := 0
 	c.intercept = func(to *host, m replica.Message) replica.Message {
-		if name := nameOf(m); to.name == "A" && (name == "Sums" || name == "Entries") && i < 20 {
+		if name := nameOf(m); to.name == "A" && (name == "Hashes" || name == "Entries") && i < 20 {
 			i++
 			k := fmt.Sprintf("k%04d", i*37%100)
 			c.overwrite(k, "meanwhile", "B", "C")
@@ -257,7 +257,7 @@ func TestLossFoundDuringASession(t *testing.T) {
 	c := sparseCluster(t, 20)
 	c.put("A", "lost", "v", nil, "C")
 	c.intercept = func(_ *host, m replica.Message) replica.Message {
-		if _, ok := m.(replica.Sums); ok {
+		if _, ok := m.(replica.Hashes); ok {
 			c.intercept = nil
 			c.host("A").vanish(dataKeyOf(key("lost")))
 			c.checkTrees("A")
@@ -285,8 +285,8 @@ func TestTwoChecksOfASparseTree(t *testing.T) {
 	for ; !a.Done; requests++ {
 		a = c.kept("A", replica.CheckTree{Limit: 16, Started: true, After: a.Last}).(replica.CheckAnswer)
 	}
-	if requests < 5 || a.Sums != 1 {
-		t.Errorf("%d more requests found %d wrong sums", requests, a.Sums)
+	if requests < 5 || a.Hashes != 1 {
+		t.Errorf("%d more requests found %d wrong sums", requests, a.Hashes)
 	}
 }
 

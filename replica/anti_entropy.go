@@ -56,18 +56,18 @@ type StatusAnswer struct {
 // class has no Root.
 type Root struct {
 	Class int
-	Sum   uint64
+	Hash  uint64
 }
 
-// Sums asks for the hashes of ranges of Merkle tree leaves. The vnode splits each range into at
-// most SumsFanout subranges, all but the last of equal size, and returns one hash for each.
-type Sums struct {
+// Hashes asks for the hashes of ranges of Merkle tree leaves. The vnode splits each range into at
+// most HashesFanout subranges, all but the last of equal size, and returns one hash for each.
+type Hashes struct {
 	Class  int
 	Ranges []LeafRange
 }
 
-// SumsFanout is the maximum number of subranges into which a Sums request splits a range of leaves.
-const SumsFanout = 64
+// HashesFanout is the maximum number of subranges into which a Hashes request splits a range of leaves.
+const HashesFanout = 64
 
 // leavesOfAll is the total number of Merkle tree leaves across all partitions. With ten million
 // keys on a member, a leaf covers about ten keys.
@@ -80,11 +80,11 @@ func Leaves(partitions int) uint32 { return uint32(max(1, leavesOfAll/partitions
 // LeafRange is the half-open range [From, To) of Merkle tree leaves.
 type LeafRange struct{ From, To uint32 }
 
-// Part returns the number of leaves in each of the subranges into which a Sums request splits r.
-func (r LeafRange) Part() uint32 { return (r.To - r.From + SumsFanout - 1) / SumsFanout }
+// Part returns the number of leaves in each of the subranges into which a Hashes request splits r.
+func (r LeafRange) Part() uint32 { return (r.To - r.From + HashesFanout - 1) / HashesFanout }
 
-// SumsAnswer answers Sums with one hash for each subrange of each requested range, in order.
-type SumsAnswer struct{ Sums []uint64 }
+// HashesAnswer answers Hashes with one hash for each subrange of each requested range, in order.
+type HashesAnswer struct{ Hashes []uint64 }
 
 // Entries asks for the keys in the given Merkle tree leaves, in order, beginning after a cursor.
 // The vnode may first have to scan its objects (see [AskAgain]). A single scan serves all requested
@@ -210,8 +210,8 @@ type EndSessionAnswer struct{}
 func (Status) message()           {}
 func (BeginSession) message()     {}
 func (StatusAnswer) message()     {}
-func (Sums) message()             {}
-func (SumsAnswer) message()       {}
+func (Hashes) message()           {}
+func (HashesAnswer) message()     {}
 func (Entries) message()          {}
 func (EntriesAnswer) message()    {}
 func (Heads) message()            {}

@@ -50,7 +50,7 @@
 //
 //	Anti-entropy (package handoff: Session)
 //	BeginSession     member that compares → its own vnode, peer    StatusAnswer
-//	Sums             member that compares → both                   SumsAnswer
+//	Hashes           member that compares → both                   HashesAnswer
 //	Entries          member that compares → both                   EntriesAnswer
 //	ChangedKeys      member that compares → both                   ChangedKeysAnswer
 //	ScanVersions     member that compares → both                   ScanVersionsAnswer
@@ -116,7 +116,7 @@
 //	CheckTree        owner → its own vnode                         CheckAnswer
 //	BuildIndexes     any member → its own vnode                    WorkAnswer
 //	SweepIndexes     any member → its own vnode                    WorkAnswer
-//	CheckSums        owner → its own vnode                         CheckAnswer
+//	CheckHashes      owner → its own vnode                         CheckAnswer
 //
 //	Remove what is no longer needed
 //	DropBucket       member that drops a bucket → owners           DropBucketAnswer

@@ -40,10 +40,10 @@ type CheckTree struct {
 	SkipsEntries bool
 }
 
-// CheckSums verifies a range of Merkle tree leaves. It checks each leaf's hash against the leaf's
+// CheckHashes verifies a range of Merkle tree leaves. It checks each leaf's hash against the leaf's
 // per-key entries, and those entries against the stored objects. It corrects the hashes and the
 // entries.
-type CheckSums struct {
+type CheckHashes struct {
 	Class int
 	Range LeafRange
 	// Limit, if positive, stops the check once that many entries have been checked and the current leaf
@@ -51,17 +51,17 @@ type CheckSums struct {
 	Limit int
 }
 
-// CheckAnswer answers CheckTree and CheckSums.
+// CheckAnswer answers CheckTree and CheckHashes.
 type CheckAnswer struct {
 	Checked int   // the number of records or tree entries checked
 	Keys    []Key // the keys whose entries in a tree or an index were wrong
-	Sums    int   // the number of wrong hashes
+	Hashes  int   // the number of wrong hashes
 	// Last and Done are for CheckTree: the cursor for the next request, and whether there are no more records.
 	Last Key
 	Done bool
 	// Corrupt is for CheckTree: how many keys have a corrupt record, or a corrupt or missing large value.
 	Corrupt int
-	// LeavesLeft is for CheckSums: how many leaves at the end of the range were not checked, because of its Limit.
+	// LeavesLeft is for CheckHashes: how many leaves at the end of the range were not checked, because of its Limit.
 	LeavesLeft uint32
 	// Bytes is about how much the vnode has read.
 	Bytes int
@@ -206,7 +206,7 @@ func (ScanHeads) message()       {}
 func (ScanHeadsAnswer) message() {}
 func (VerifyRecords) message()   {}
 func (CheckTree) message()       {}
-func (CheckSums) message()       {}
+func (CheckHashes) message()     {}
 func (CheckAnswer) message()     {}
 func (Restore) message()         {}
 func (RestoreAnswer) message()   {}

@@ -29,8 +29,8 @@ const (
 // status handles a Status request. The answer describes which writes the vnode has merged, and
 // whether it still lacks data after a loss.
 func (p *partition) status() error {
-	if p.trees.LacksDenseSums() {
-		if err := p.x.runJob(p.id, "sums", p.trees.ComputeDenseSums); err != nil {
+	if p.trees.LacksDenseHashes() {
+		if err := p.x.runJob(p.id, "sums", p.trees.ComputeDenseHashes); err != nil {
 			return err
 		}
 	}

@@ -13,21 +13,21 @@ import (
 func TestOneSessionAtATime(t *testing.T) {
 	b := newOwner(t)
 	begin := replica.BeginSession{}
-	for _, m := range []replica.Message{begin, begin, replica.Sums{}, replica.Entries{}, replica.Heads{}, replica.Fetch{}, replica.Transfer{}} {
+	for _, m := range []replica.Message{begin, begin, replica.Hashes{}, replica.Entries{}, replica.Heads{}, replica.Fetch{}, replica.Transfer{}} {
 		b.do(sentBy{other, m})
 		b.now = b.now.Add(14 * time.Second)
 		b.do(sentBy{third, replica.EndSession{}})
 		b.refuses(replica.KindOverloaded, sentBy{third, begin})
 	}
-	b.do(sentBy{third, replica.Sums{}})
+	b.do(sentBy{third, replica.Hashes{}})
 	b.now = b.now.Add(time.Second)
 	b.do(sentBy{third, begin})
 	b.do(sentBy{third, replica.EndSession{}})
 	b.do(sentBy{other, begin})
 }
 
-// TestSumsAddUpToTheRoot splits a tree into ranges whose parts don't come out even.
-func TestSumsAddUpToTheRoot(t *testing.T) {
+// TestHashesAddUpToTheRoot splits a tree into ranges whose parts don't come out even.
+func TestHashesAddUpToTheRoot(t *testing.T) {
 	b := newOwner(t)
 	b.config.Leaves = 132
 	b.crash()
@@ -35,8 +35,8 @@ func TestSumsAddUpToTheRoot(t *testing.T) {
 		b.do(set(fmt.Sprint(i), "v"))
 	}
 	root := replica.Root{Class: 3}
-	for _, sum := range b.do(replica.Sums{Class: 3, Ranges: []replica.LeafRange{{To: 65}, {From: 65, To: 132}}}).(replica.SumsAnswer).Sums {
-		root.Sum ^= sum
+	for _, sum := range b.do(replica.Hashes{Class: 3, Ranges: []replica.LeafRange{{To: 65}, {From: 65, To: 132}}}).(replica.HashesAnswer).Hashes {
+		root.Hash ^= sum
 	}
 	b.equal("roots", b.status().Roots, []replica.Root{root})
 }

@@ -47,14 +47,14 @@ const lookupBytes = 4 << 10
 
 // limitLeaves returns the leaf at which a check must end in order to cover about m.Limit entries,
 // and the number of entries covered.
-func (p *partition) limitLeaves(m replica.CheckSums) (to uint32, entries int, err error) {
+func (p *partition) limitLeaves(m replica.CheckHashes) (to uint32, entries int, err error) {
 	to = m.Range.To
 	lastLeaf := m.Range.From
 	lower, upper := storage.TreeRange(uint32(p.id), uint8(m.Class), m.Range.From, m.Range.To)
 	err = p.batch.Scan(lower, upper, func(key, _ []byte) bool {
 		_, _, leaf, err := storage.ParseTreeKey(key)
 		if err != nil {
-			return true // skip the malformed entry, which checkSums will remove
+			return true // skip the malformed entry, which checkHashes will remove
 		}
 		if entries >= m.Limit && leaf > lastLeaf {
 			to = leaf

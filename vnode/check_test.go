@@ -31,14 +31,14 @@ func TestReaderFindsAMissingValue(t *testing.T) {
 	}
 }
 
-func TestCheckSumsKeepsToItsLimit(t *testing.T) {
+func TestCheckHashesKeepsToItsLimit(t *testing.T) {
 	b := newOwner(t)
 	for i := range 40 {
 		b.do(replicated(fmt.Sprint(i), "", foreign(causal.Actor(i+1)))) // a deletion has an entry
 	}
 	checked := 0
 	for from := range allLeaves.To {
-		a := b.do(replica.CheckSums{Class: 3, Range: replica.LeafRange{From: from, To: allLeaves.To}, Limit: 1}).(replica.CheckAnswer)
+		a := b.do(replica.CheckHashes{Class: 3, Range: replica.LeafRange{From: from, To: allLeaves.To}, Limit: 1}).(replica.CheckAnswer)
 		b.equal("leaves left", a.LeavesLeft, allLeaves.To-from-1)
 		checked += a.Checked
 	}

@@ -16,10 +16,10 @@ import (
 func (b *bench) checkIndexes() {
 	b.t.Helper()
 	b.equal("trees", b.machine.CheckTrees(b.disk), nil)
-	for _, m := range []replica.Message{replica.CheckTree{Limit: 99}, replica.CheckSums{Class: 2, Range: allLeaves}, replica.CheckSums{Class: 3, Range: allLeaves}} {
+	for _, m := range []replica.Message{replica.CheckTree{Limit: 99}, replica.CheckHashes{Class: 2, Range: allLeaves}, replica.CheckHashes{Class: 3, Range: allLeaves}} {
 		before := b.held()
 		a := b.do(m).(replica.CheckAnswer)
-		if a.Sums > 0 || len(a.Keys) > 0 || fmt.Sprint(b.held()) != fmt.Sprint(before) {
+		if a.Hashes > 0 || len(a.Keys) > 0 || fmt.Sprint(b.held()) != fmt.Sprint(before) {
 			b.t.Fatalf("%T had to correct something: %+v", m, a)
 		}
 	}
@@ -123,14 +123,14 @@ func TestChecksRebuildTheIndexes(t *testing.T) {
 	})
 	b.equal("corrected", len(b.do(replica.CheckTree{Limit: 9}).(replica.CheckAnswer).Keys), 2)
 	for i := range 8 {
-		b.do(replica.CheckSums{Class: 2 + i/4, Range: replica.LeafRange{From: uint32(i % 4), To: uint32(i%4 + 1)}})
+		b.do(replica.CheckHashes{Class: 2 + i/4, Range: replica.LeafRange{From: uint32(i % 4), To: uint32(i%4 + 1)}})
 	}
 	b.equal("disk", dump(t, b.disk), want)
 	b.equal("roots", b.status().Roots, roots)
 
 	// An object that vanished was not deleted, so the vnode must no longer claim to have seen it.
 	b.tamper(func(changes *storage.Batch) { changes.Delete(diskKey(testKey("k"))) })
-	b.answers(replica.CheckSums{Class: 3, Range: allLeaves}, replica.CheckAnswer{Checked: 2, Keys: []replica.Key{testKey("k")}, Sums: 1})
+	b.answers(replica.CheckHashes{Class: 3, Range: allLeaves}, replica.CheckAnswer{Checked: 2, Keys: []replica.Key{testKey("k")}, Hashes: 1})
 	b.equal("seen", b.status().Seen, "[]")
 	b.answers(replica.Expired{Limit: 9}, replica.ExpiredAnswer{})
 }

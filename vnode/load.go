@@ -38,7 +38,7 @@ func (x *Executor) load(id ring.PartitionID) error {
 	// earlier loaders have filled.
 	for _, load := range [...]func() error{
 		p.indexes.Load, p.ownership.loadIncomplete, p.ownership.loadSlot, p.loadSeen, p.history.LoadImported,
-		p.trees.LoadCursor, p.trees.LoadSums, p.history.LoadClosed, p.loadActors,
+		p.trees.LoadCursor, p.trees.LoadHashes, p.history.LoadClosed, p.loadActors,
 		p.trees.LoadRoots, p.unsettled.Load, p.objects.indexFilled,
 	} {
 		if err := p.actOnLoss(load()); err != nil {

@@ -94,7 +94,7 @@ func TestDamagedRecord(t *testing.T) {
 		b.equal("objects for a move", len(scanned.Items), 1)
 		b.equal("cursor", scanned.Last, k)
 		b.noticed(vnode.NoticeDamaged, 1)
-		b.checks(replica.CheckTree{Limit: 9}, replica.CheckAnswer{Corrupt: 1, Sums: wrongSums, Checked: 2, Last: k, Done: true})
+		b.checks(replica.CheckTree{Limit: 9}, replica.CheckAnswer{Corrupt: 1, Hashes: wrongSums, Checked: 2, Last: k, Done: true})
 		b.equal("bad head", b.do(replica.Heads{Keys: []replica.Key{k}}).(replica.HeadsAnswer).Heads[0].Bad, !isValue)
 		b.equal("bad scanned head", b.do(replica.ScanHeads{}).(replica.ScanHeadsAnswer).Heads[1].Bad, true)
 		b.refuses(replica.KindCorrupt, get("k"), set("k", "v"), replica.Parts{Key: k}, replica.Fetch{Keys: []replica.Key{k}}, replica.ReadObjects{Before: testKey("z")})

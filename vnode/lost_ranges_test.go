@@ -66,7 +66,7 @@ func TestSoleOwnerThatFindsASharedStrictKeyLostWaitsForAnOperator(t *testing.T) 
 		var check replica.Message = replica.VerifyRecords{}
 		if !isSparse {
 			b.withDenseTrees()
-			check = replica.CheckSums{Class: 1, Range: replica.LeafRange{To: 4}}
+			check = replica.CheckHashes{Class: 1, Range: replica.LeafRange{To: 4}}
 		}
 		b.lead(proposal("v"))
 		b.loseSilently(strictKey)

@@ -53,7 +53,7 @@ var readsOfData = []replica.Message{
 	replica.Parts{Key: testKey("k")},
 	replica.Status{},
 	replica.BeginSession{},
-	replica.Sums{Class: 3, Ranges: []replica.LeafRange{allLeaves}},
+	replica.Hashes{Class: 3, Ranges: []replica.LeafRange{allLeaves}},
 	replica.Entries{Class: 3, Leaves: []uint32{0, 1, 2, 3}},
 	replica.Heads{Keys: []replica.Key{testKey("k")}},
 	replica.Fetch{Keys: []replica.Key{testKey("k")}},
@@ -66,7 +66,7 @@ var readsOfData = []replica.Message{
 	replica.Expired{Limit: 9},
 	replica.Unsettled{Limit: 9},
 	replica.CheckTree{Limit: 9},
-	replica.CheckSums{Class: 3, Range: allLeaves},
+	replica.CheckHashes{Class: 3, Range: allLeaves},
 	replica.Restore{Key: testKey("k")},
 	hinted{replica.Hints{}},
 	hinted{replica.DropHints{Keys: []replica.Key{testKey("k")}, Versions: []uint64{1}}},
@@ -153,7 +153,7 @@ func TestNoDiskErrorIsSwallowed(t *testing.T) {
 		failEachRead(t, withoutEmptyLeaves, m)
 	}
 	for _, m := range []replica.Message{
-		replica.Status{}, replica.HintCount{}, replica.Sums{}, replica.CheckSums{Class: 3, Range: allLeaves}, increment, hinted{set("k", "v")},
+		replica.Status{}, replica.HintCount{}, replica.Hashes{}, replica.CheckHashes{Class: 3, Range: allLeaves}, increment, hinted{set("k", "v")},
 	} {
 		failEachRead(t, func(t *testing.T) *bench { b := newFilled(t); b.crash(); return b }, m)
 	}
@@ -167,7 +167,7 @@ func TestNoDiskErrorIsSwallowed(t *testing.T) {
 		b := newOwner(t).withDenseTrees().filled()
 		b.crash()
 		return b
-	}, replica.Sums{})
+	}, replica.Hashes{})
 	// The conversion to sparse trees fails no request: it is tried again later.
 	failEachRead(t, func(t *testing.T) *bench { return newOutsider(t).withDenseTrees() }, replica.Leftovers{})
 	b := newFilled(t)
@@ -260,7 +260,7 @@ func TestInvalidMessages(t *testing.T) {
 		hinted{replica.Coordinate{}}, hinted{replica.Coordinate{Slots: 4}}, replica.Heads{Keys: make([]replica.Key, 1001)},
 	)
 	for _, r := range []replica.LeafRange{{To: 5}, {From: 2, To: 2}} {
-		b.refuses(replica.KindInvalid, replica.Sums{Ranges: []replica.LeafRange{r}}, replica.CheckSums{Range: r})
+		b.refuses(replica.KindInvalid, replica.Hashes{Ranges: []replica.LeafRange{r}}, replica.CheckHashes{Range: r})
 	}
 	b.refuses(replica.KindInternal, replica.Committed{})
 	b.refuses(replica.KindNotOwner, hinted{setOnce(set("k", "v"), b.now)})

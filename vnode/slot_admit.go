@@ -103,10 +103,10 @@ func (s *SlotStatus) admitsWithoutSlot(r *Role, from ring.MemberID, m replica.Me
 // Heads if a key is close to its limits.
 func isRepairOrMove(m replica.Message) bool {
 	switch m.(type) {
-	case replica.Status, replica.BeginSession, replica.EndSession, replica.AddSeen, replica.Sums,
+	case replica.Status, replica.BeginSession, replica.EndSession, replica.AddSeen, replica.Hashes,
 		replica.Entries, replica.Heads, replica.Fetch,
 		replica.Transfer, replica.CompleteMove, replica.ScanObjects, replica.Fence,
-		replica.Restore, replica.CheckTree, replica.CheckSums, replica.VerifyRecords,
+		replica.Restore, replica.CheckTree, replica.CheckHashes, replica.VerifyRecords,
 		replica.ChangedKeys, replica.ScanVersions, replica.FenceStatus, replica.LossStatus,
 		replica.Suspects, replica.AcceptLoss:
 		return true

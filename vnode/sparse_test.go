@@ -42,7 +42,7 @@ func TestSparseTreesHaveTheSumsOfDenseOnes(t *testing.T) {
 	}
 	sparse.equal("roots", sparse.status().Roots, dense.status().Roots)
 	for _, m := range []replica.Message{
-		replica.Sums{Class: 3, Ranges: []replica.LeafRange{allLeaves}}, replica.Entries{Class: 3, Leaves: []uint32{0, 1, 2, 3}},
+		replica.Hashes{Class: 3, Ranges: []replica.LeafRange{allLeaves}}, replica.Entries{Class: 3, Leaves: []uint32{0, 1, 2, 3}},
 	} {
 		sparse.answers(m, dense.do(m))
 	}
@@ -76,7 +76,7 @@ func TestLostStrictRecordOfASparseTree(t *testing.T) {
 			b.corrupt(at)
 		}
 		b.crash()
-		b.equal("wrong sums", b.do(replica.CheckTree{Limit: 9}).(replica.CheckAnswer).Sums, 1)
+		b.equal("wrong sums", b.do(replica.CheckTree{Limit: 9}).(replica.CheckAnswer).Hashes, 1)
 		b.equal("incomplete", b.status().Incomplete, isLost)
 	}
 }

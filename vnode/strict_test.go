@@ -242,7 +242,7 @@ func TestDamageLosesNoPromise(t *testing.T) {
 	b.equal("closed terms", b.seenBallots(), closed)
 
 	b.tamper(func(changes *storage.Batch) { changes.Delete(diskKey(strictKey)) })
-	b.do(replica.CheckSums{Class: 3, Range: replica.LeafRange{To: b.leaves}})
+	b.do(replica.CheckHashes{Class: 3, Range: replica.LeafRange{To: b.leaves}})
 	b.refuses(replica.KindUnavailable, proposal("v"))
 	b.exchanged(nil, other, third)
 

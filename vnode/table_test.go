@@ -106,8 +106,8 @@ func TestALargeTableIsNotInTheKeyLog(t *testing.T) {
 	b.equal("logged changes", before.Changes, 3)
 
 	b.crash()
-	all := replica.Sums{Class: 3, Ranges: []replica.LeafRange{{To: leaves}}}
-	_, hasSums := b.do(all).(replica.SumsAnswer)
+	all := replica.Hashes{Class: 3, Ranges: []replica.LeafRange{{To: leaves}}}
+	_, hasSums := b.do(all).(replica.HashesAnswer)
 	b.equal("leaf hashes are known", hasSums, true)
 	b.noticed(vnode.NoticeScanned, 0)
 	b.equal("roots", b.status().Roots, before.Roots)

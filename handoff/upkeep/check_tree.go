@@ -21,7 +21,7 @@ type CheckTree struct {
 type TreeReport struct {
 	Records int           // records that were checked
 	Wrong   []replica.Key // keys whose entries in the trees were wrong
-	Sums    int           // the number of wrong hashes in the Merkle trees
+	Hashes  int           // the number of wrong hashes in the Merkle trees
 	Corrupt int           // keys whose records are corrupt, or whose large values are corrupt or missing
 }
 
@@ -53,11 +53,11 @@ func (m *Machine) checkRecords(c CheckTree, question replica.CheckTree, report T
 		}
 		report.Records += a.Checked
 		report.Wrong = append(report.Wrong, a.Keys...)
-		report.Sums += a.Sums
+		report.Hashes += a.Hashes
 		report.Corrupt += a.Corrupt
 		m.charge(a.Bytes, func() {
 			if a.Done {
-				m.checkSums(c, 1, 0, report)
+				m.checkHashes(c, 1, 0, report)
 				return
 			}
 			question.Started, question.After = true, a.Last
@@ -66,17 +66,17 @@ func (m *Machine) checkRecords(c CheckTree, question replica.CheckTree, report T
 	})
 }
 
-// checkSums checks the hashes in the Merkle trees against their entries, page by page. There is one
+// checkHashes checks the hashes in the Merkle trees against their entries, page by page. There is one
 // tree for each class (the keys with the same replication factor). The check starts at the given
 // class and leaf.
-func (m *Machine) checkSums(c CheckTree, class int, from uint32, report TreeReport) {
+func (m *Machine) checkHashes(c CheckTree, class int, from uint32, report TreeReport) {
 	if class > replica.ClassesOf(m.ring()).Count() {
 		c.Then(report, nil)
 		return
 	}
 	// Only the number of entries ends a page, because most leaves have none, and each page waits for a sync.
 	to := m.leaves()
-	question := replica.CheckSums{
+	question := replica.CheckHashes{
 		Class: class,
 		Range: replica.LeafRange{From: from, To: to},
 		Limit: m.config.Pages.Check,
@@ -87,12 +87,12 @@ func (m *Machine) checkSums(c CheckTree, class int, from uint32, report TreeRepo
 			return
 		}
 		report.Wrong = append(report.Wrong, a.Keys...)
-		report.Sums += a.Sums
+		report.Hashes += a.Hashes
 		m.charge(a.Bytes, func() {
 			if next := to - a.LeavesLeft; next < to {
-				m.checkSums(c, class, next, report)
+				m.checkHashes(c, class, next, report)
 			} else {
-				m.checkSums(c, class+1, 0, report)
+				m.checkHashes(c, class+1, 0, report)
 			}
 		})
 	})

@@ -91,7 +91,7 @@ func healthy(a Ask) replica.Message {
 		return replica.ReapAnswer{Done: true}
 	case replica.CheckTree:
 		return replica.CheckAnswer{Done: true}
-	case replica.CheckSums:
+	case replica.CheckHashes:
 		return replica.CheckAnswer{}
 	case replica.Expired:
 		return replica.ExpiredAnswer{}
@@ -358,9 +358,9 @@ func (h *harness) corruptAtPeers(p ring.PartitionID) {
 		sum := uint64(to[0])
 		switch m.(type) {
 		case replica.BeginSession:
-			return replica.StatusAnswer{Incarnation: 1, Roots: []replica.Root{{Class: 3, Sum: sum}}}
-		case replica.Sums:
-			return replica.SumsAnswer{Sums: []uint64{sum}}
+			return replica.StatusAnswer{Incarnation: 1, Roots: []replica.Root{{Class: 3, Hash: sum}}}
+		case replica.Hashes:
+			return replica.HashesAnswer{Hashes: []uint64{sum}}
 		case replica.Entries:
 			return replica.EntriesAnswer{Entries: []replica.Entry{{Key: keyOf("k"), Version: sum}}}
 		case replica.Heads:

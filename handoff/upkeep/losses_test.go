@@ -199,8 +199,8 @@ func TestCheckAfterALossRetriesAPage(t *testing.T) {
 // A page of leaf sums is retried too, and only after a pause that lets a change of the ring pass.
 func TestCheckAfterALossPausesBeforeARetry(t *testing.T) {
 	h := newQuiet(t, selfOwns)
-	var pages []replica.CheckSums
-	on(h, 6, func(_ ring.MemberID, m replica.CheckSums) replica.Message {
+	var pages []replica.CheckHashes
+	on(h, 6, func(_ ring.MemberID, m replica.CheckHashes) replica.Message {
 		pages = append(pages, m)
 		if len(pages) == 1 {
 			return nil
@@ -226,7 +226,7 @@ func TestAnEmptyTreeIsCheckedInOnePage(t *testing.T) {
 	h.machine.config.Leaves = 4096
 	h.setLoss(6, replica.LossMending)
 	h.pass(time.Minute)
-	h.want("pages of four classes", len(askedOf[replica.CheckSums](h)), 4)
+	h.want("pages of four classes", len(askedOf[replica.CheckHashes](h)), 4)
 }
 
 // A check covers every page of records, and every leaf of every class. If any message fails, so does the check.
@@ -234,7 +234,7 @@ func TestCheckTreeCoversEverything(t *testing.T) {
 	want := []replica.Message{replica.CheckTree{Limit: 2}, replica.CheckTree{Limit: 2, Started: true, After: keyOf("1")}, replica.CheckTree{Limit: 2, Started: true, After: keyOf("2")}}
 	for class := 1; class <= 4; class++ {
 		for _, r := range []replica.LeafRange{{To: 5}, {From: 2, To: 5}, {From: 4, To: 5}} {
-			want = append(want, replica.CheckSums{Class: class, Range: r, Limit: 2})
+			want = append(want, replica.CheckHashes{Class: class, Range: r, Limit: 2})
 		}
 	}
 	for failAt := 1; failAt <= len(want)+1; failAt++ {
@@ -251,12 +251,12 @@ func TestCheckTreeCoversEverything(t *testing.T) {
 			case n <= 3:
 				return replica.CheckAnswer{Checked: 2, Keys: []replica.Key{k}, Last: k, Done: n == 3}
 			}
-			leaves := m.(replica.CheckSums).Range
-			return replica.CheckAnswer{Keys: []replica.Key{k}, Sums: 1, LeavesLeft: 5 - min(leaves.From+2, 5)}
+			leaves := m.(replica.CheckHashes).Range
+			return replica.CheckAnswer{Keys: []replica.Key{k}, Hashes: 1, LeavesLeft: 5 - min(leaves.From+2, 5)}
 		})
 		var reports []any
 		h.step(CheckTree{Partition: 6, Then: func(r TreeReport, err error) {
-			reports = append(reports, r.Records, len(r.Wrong), r.Sums, err != nil)
+			reports = append(reports, r.Records, len(r.Wrong), r.Hashes, err != nil)
 		}})
 		good := failAt - 1
 		h.want("the messages", asked, want[:min(failAt, len(want))])

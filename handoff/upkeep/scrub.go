@@ -245,7 +245,7 @@ func (m *Machine) scrubRecords() {
 			return
 		}
 		r.RecordBytes += int64(a.Bytes)
-		r.Findings += a.Corrupt + a.Sums + len(a.Keys)
+		r.Findings += a.Corrupt + a.Hashes + len(a.Keys)
 		r.After = a.Last
 		if a.Done || !ok { // skip a non-owner that refuses: it is becoming an owner, and has no n=all copy to check
 			r.nextPartition()

@@ -115,7 +115,7 @@ func TestChecksDrawFromTheThrottle(t *testing.T) {
 	h, throttle := newScrubbing(t), new(hesitant)
 	h.machine.config.Sending.Throttle, h.machine.config.Leaves = throttle, 2
 	always[replica.CheckTree](h, 6, replica.CheckAnswer{Done: true, Bytes: 100})
-	on(h, 6, func(_ ring.MemberID, m replica.CheckSums) replica.Message {
+	on(h, 6, func(_ ring.MemberID, m replica.CheckHashes) replica.Message {
 		return replica.CheckAnswer{Bytes: 1, LeavesLeft: m.Range.To - m.Range.From - 1}
 	})
 	h.wantScrubsAfter(7*day, 1)

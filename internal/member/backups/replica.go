@@ -48,7 +48,7 @@ type keyLogCheckpoint struct {
 func markOf(s replica.StatusAnswer) keyLogCheckpoint {
 	mark := keyLogCheckpoint{Next: s.Changes}
 	for _, root := range s.Roots {
-		mark.Sum ^= root.Sum
+		mark.Sum ^= root.Hash
 	}
 	return mark
 }

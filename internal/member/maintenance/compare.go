@@ -215,7 +215,7 @@ func (mr *Runner) CheckTrees(ctx context.Context, p *ring.PartitionID, report fu
 		progress.PartitionsDone++
 		progress.KeysChecked += check.Records
 		progress.EntriesWrong += len(check.Wrong)
-		progress.SumsWrong += check.Sums
+		progress.SumsWrong += check.Hashes
 		progress.KeysCorrupt += check.Corrupt
 		progress.Wrong = check.Wrong
 		progress.Failed = nil

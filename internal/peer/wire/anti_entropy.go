@@ -58,16 +58,16 @@ func packStatusAnswer(m replica.StatusAnswer) (*peerpb.StatusAnswer, error) {
 	out.CursorAfter = packCursor(m.Cursor.After != replica.Key{}, m.Cursor.After)
 	for _, r := range m.Roots {
 		out.Classes = append(out.Classes, uint32(r.Class))
-		out.Sums = append(out.Sums, r.Sum)
+		out.Hashes = append(out.Hashes, r.Hash)
 	}
 	return out, err
 }
 
 func unpackStatusAnswer(a *peerpb.StatusAnswer) (replica.Message, error) {
-	classes, sums := a.GetClasses(), a.GetSums()
-	if len(classes) != len(sums) || len(classes) > classMax+1 {
+	classes, hashes := a.GetClasses(), a.GetHashes()
+	if len(classes) != len(hashes) || len(classes) > classMax+1 {
 		return nil, fmt.Errorf("%w: invalid StatusAnswer message: it has %d Merkle trees and %d root hashes",
-			ErrMalformed, len(classes), len(sums))
+			ErrMalformed, len(classes), len(hashes))
 	}
 	out := replica.StatusAnswer{
 		Incarnation: a.GetIncarnation(),
@@ -87,7 +87,7 @@ func unpackStatusAnswer(a *peerpb.StatusAnswer) (replica.Message, error) {
 		return nil, err
 	}
 	for i, class := range classes {
-		out.Roots = append(out.Roots, replica.Root{Class: int(class), Sum: sums[i]})
+		out.Roots = append(out.Roots, replica.Root{Class: int(class), Hash: hashes[i]})
 	}
 	out.Imported, err = unpackImports(a.GetImported())
 	if err != nil {

@@ -62,13 +62,13 @@ func genExchange(t *rapid.T, kind int) replica.Message {
 	case 1:
 		a := replica.StatusAnswer{Seen: genVector(t), Incarnation: genNumber(t), Incomplete: rapid.Bool().Draw(t, "incomplete"), Closed: rapid.Int64Min(0).Draw(t, "closed")}
 		for _, class := range rapid.SliceOfNDistinct(rapid.IntRange(0, classMax), 0, 3, rapid.ID[int]).Draw(t, "classes") {
-			a.Roots = append(a.Roots, replica.Root{Class: class, Sum: genNumber(t)})
+			a.Roots = append(a.Roots, replica.Root{Class: class, Hash: genNumber(t)})
 		}
 		return a
 	case 2:
-		return replica.Sums{Class: genClass(t), Ranges: genList(t, genRange)}
+		return replica.Hashes{Class: genClass(t), Ranges: genList(t, genRange)}
 	case 3:
-		return replica.SumsAnswer{Sums: genList(t, genNumber)}
+		return replica.HashesAnswer{Hashes: genList(t, genNumber)}
 	case 4:
 		m := replica.Entries{Class: genClass(t), Leaves: genList(t, genLeaf), Limit: genLimit(t), Quick: rapid.Bool().Draw(t, "quick")}
 		if len(m.Leaves) > 0 {
@@ -142,9 +142,9 @@ func goldenFrame2(t testing.TB) *peerpb.Frame {
 		replica.Store{Key: key, Object: []byte("object"), Slot: 2},
 		replica.Forward{Write: replica.Write{Key: key, Value: []byte("value"), Expiry: 1_700_000_000_000}},
 		replica.Status{},
-		replica.StatusAnswer{Seen: seen, Incarnation: 0xabcdef, Roots: []replica.Root{{Class: 1, Sum: 2}, {Class: 3, Sum: 1 << 63}}, Incomplete: true},
-		replica.Sums{Class: 3, Ranges: []replica.LeafRange{{From: 0, To: 4096}, {From: 64, To: 65}}},
-		replica.SumsAnswer{Sums: []uint64{0, 1, math.MaxUint64}},
+		replica.StatusAnswer{Seen: seen, Incarnation: 0xabcdef, Roots: []replica.Root{{Class: 1, Hash: 2}, {Class: 3, Hash: 1 << 63}}, Incomplete: true},
+		replica.Hashes{Class: 3, Ranges: []replica.LeafRange{{From: 0, To: 4096}, {From: 64, To: 65}}},
+		replica.HashesAnswer{Hashes: []uint64{0, 1, math.MaxUint64}},
 		replica.Entries{Class: 3, Leaves: []uint32{1, 4095}, Started: true, After: key, Limit: 100},
 		replica.EntriesAnswer{Entries: []replica.Entry{{Leaf: 4095, Key: key, Version: 0xdeadbeef}}, More: true},
 		replica.Heads{Keys: []replica.Key{key, {}}},

@@ -135,12 +135,12 @@ var descriptors = []Descriptor{
 	},
 	{codec: generated(sizeOfStatusAnswer, packStatusAnswer, unpackStatusAnswer), check: on(checkStatusAnswer)},
 	{
-		codec:   generated(sizeOfSums, packSums, unpackSums),
-		answers: oneOf(replica.SumsAnswer{}),
+		codec:   generated(sizeOfHashes, packHashes, unpackHashes),
+		answers: oneOf(replica.HashesAnswer{}),
 		bulk:    true,
-		check:   on(checkSums),
+		check:   on(checkHashes),
 	},
-	{codec: generated(sizeOfSumsAnswer, packSumsAnswer, unpackSumsAnswer)},
+	{codec: generated(sizeOfHashesAnswer, packHashesAnswer, unpackHashesAnswer)},
 	{
 		codec:   generated(sizeOfEntries, packEntries, unpackEntries),
 		answers: oneOf(replica.EntriesAnswer{}),

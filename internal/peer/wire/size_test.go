@@ -61,8 +61,8 @@ func TestSizeOfManyParts(t *testing.T) {
 	for _, m := range []replica.Message{
 		replica.ReadAnswer{Context: v, Seen: v},
 		replica.StatusAnswer{Seen: v},
-		replica.Sums{Ranges: ranges},
-		replica.SumsAnswer{Sums: make([]uint64, n)},
+		replica.Hashes{Ranges: ranges},
+		replica.HashesAnswer{Hashes: make([]uint64, n)},
 		replica.Entries{Leaves: leaves, Started: true, After: long},
 		replica.EntriesAnswer{Entries: entries},
 		replica.EntriesAnswer{Entries: make([]replica.Entry, n)},

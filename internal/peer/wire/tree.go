@@ -8,7 +8,9 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-func checkSums(m replica.Sums) error { return firstError(checkClass(m.Class), checkRanges(m.Ranges)) }
+func checkHashes(m replica.Hashes) error {
+	return firstError(checkClass(m.Class), checkRanges(m.Ranges))
+}
 
 func checkRanges(ranges []replica.LeafRange) error {
 	for _, r := range ranges {
@@ -19,19 +21,19 @@ func checkRanges(ranges []replica.LeafRange) error {
 	return checkParts(len(ranges))
 }
 
-func sizeOfSums(m replica.Sums) int { return 2 * leafBytes * len(m.Ranges) }
+func sizeOfHashes(m replica.Hashes) int { return 2 * leafBytes * len(m.Ranges) }
 
-func packSums(m replica.Sums) (*peerpb.Sums, error) {
-	out := &peerpb.Sums{Class: uint32(m.Class), Ranges: make([]uint32, 0, 2*len(m.Ranges))}
+func packHashes(m replica.Hashes) (*peerpb.Hashes, error) {
+	out := &peerpb.Hashes{Class: uint32(m.Class), Ranges: make([]uint32, 0, 2*len(m.Ranges))}
 	for _, r := range m.Ranges {
 		out.Ranges = append(out.Ranges, r.From, r.To)
 	}
 	return out, nil
 }
 
-func unpackSums(m *peerpb.Sums) (replica.Sums, error) {
+func unpackHashes(m *peerpb.Hashes) (replica.Hashes, error) {
 	ranges, err := unpackRanges(m.GetRanges())
-	return replica.Sums{Class: int(m.GetClass()), Ranges: ranges}, err
+	return replica.Hashes{Class: int(m.GetClass()), Ranges: ranges}, err
 }
 
 func unpackRanges(bounds []uint32) ([]replica.LeafRange, error) {
@@ -50,14 +52,14 @@ func unpackRanges(bounds []uint32) ([]replica.LeafRange, error) {
 	return out, nil
 }
 
-func sizeOfSumsAnswer(m replica.SumsAnswer) int { return sumBytes * len(m.Sums) }
+func sizeOfHashesAnswer(m replica.HashesAnswer) int { return sumBytes * len(m.Hashes) }
 
-func packSumsAnswer(m replica.SumsAnswer) (*peerpb.SumsAnswer, error) {
-	return &peerpb.SumsAnswer{Sums: m.Sums}, nil
+func packHashesAnswer(m replica.HashesAnswer) (*peerpb.HashesAnswer, error) {
+	return &peerpb.HashesAnswer{Hashes: m.Hashes}, nil
 }
 
-func unpackSumsAnswer(m *peerpb.SumsAnswer) (replica.SumsAnswer, error) {
-	return replica.SumsAnswer{Sums: m.GetSums()}, nil
+func unpackHashesAnswer(m *peerpb.HashesAnswer) (replica.HashesAnswer, error) {
+	return replica.HashesAnswer{Hashes: m.GetHashes()}, nil
 }
 
 func checkEntries(m replica.Entries) error {

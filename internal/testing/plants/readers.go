@@ -25,12 +25,12 @@ var readers = []Plant{
 		Tested:    &Tested{Package: "./quorum", Test: "TestWritesKeepTheirPromises"},
 	},
 	{
-		Name:    "keeps-sums-of-last-clean-stop",
-		Mistake: "a start leaves the hash sums that it loaded on disk; after a crash these stale sums hide newer writes from the comparison, and the writes then count as deleted",
+		Name:    "keeps-hashes-of-last-clean-stop",
+		Mistake: "a start leaves the hashes that it loaded on disk; after a crash these stale hashes hide newer writes from the comparison, and the writes then count as deleted",
 		Edits: []Edit{{
 			File: "vnode/internal/tree/checkpoint.go",
-			Old:  "\tt.areSumsSaved = true\n\tt.sums = decodeSums",
-			New:  "\tt.sums = decodeSums",
+			Old:  "\tt.areHashesSaved = true\n\tt.hashes = decodeHashes",
+			New:  "\tt.hashes = decodeHashes",
 		}},
 		Simulated: &Simulated{Violations: []string{"the hash tree of partition", counted}},
 		Tested:    &Tested{Package: "./vnode", Test: "TestRandomRequestsAgainstAModel"},

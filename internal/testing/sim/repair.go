@@ -239,7 +239,7 @@ func (w *world) checkTrees() {
 						Message:   q,
 					},
 					Reply: func(a replica.Message) {
-						if c, ok := a.(replica.CheckAnswer); !ok || len(c.Keys) > 0 || c.Sums > 0 {
+						if c, ok := a.(replica.CheckAnswer); !ok || len(c.Keys) > 0 || c.Hashes > 0 {
 							w.check.violate("%s: the hash tree of partition %d is wrong: %+v", m.name, p, a)
 						}
 					},
@@ -248,7 +248,7 @@ func (w *world) checkTrees() {
 			}
 			ask(replica.CheckTree{Limit: 1000})
 			for class := 1; class <= w.replicasMax()+1; class++ {
-				ask(replica.CheckSums{Class: class, Range: replica.LeafRange{To: w.treeLeaves()}})
+				ask(replica.CheckHashes{Class: class, Range: replica.LeafRange{To: w.treeLeaves()}})
 			}
 		}
 	}

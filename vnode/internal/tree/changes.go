@@ -45,11 +45,11 @@ func (t *Trees) ResumeLog() {
 		return
 	}
 	t.skipsLog = false
-	if t.sums == nil {
-		t.outdateSavedSums()
+	if t.hashes == nil {
+		t.outdateSavedHashes()
 		return
 	}
-	t.SaveSums()
+	t.SaveHashes()
 }
 
 // oldestNeeded returns the number of the oldest log entry that is of use to anti-entropy or after a
@@ -147,5 +147,5 @@ func (t *Trees) LogReader(r replica.LogRange) KeyLogReader {
 // clearLog empties the key log.
 func (t *Trees) clearLog() {
 	t.log.Clear()
-	t.outdateSavedSums()
+	t.outdateSavedHashes()
 }

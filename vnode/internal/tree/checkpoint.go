@@ -9,24 +9,24 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// The leaf hashes (sums) are kept in memory, and recomputing them takes a scan. So they are saved
+// The leaf hashes are kept in memory, and recomputing them takes a scan. So they are saved
 // at a clean stop. Sparse trees also save them periodically, together with the position in the key
 // log. That is a checkpoint. After a crash, the vnode replays the log from the checkpoint, and uses
 // the result only if it matches the stored roots.
 
-// SaveSums stores the leaf hashes, so that the next start need not compute them.
+// SaveHashes stores the leaf hashes, so that the next start need not compute them.
 //
 // Sparse trees also store the checkpoint, which is the number of the key log's next entry:
 //
 //	+--------------+-----------------+----------+
 //	| version (1B) | checkpoint (8B) | CRC (4B) |
 //	+--------------+-----------------+----------+
-func (t *Trees) SaveSums() {
-	if t.sums == nil {
+func (t *Trees) SaveHashes() {
+	if t.hashes == nil {
 		return
 	}
-	t.areSumsSaved = true
-	t.batch.Set(t.key(sumsRecord), t.sums.encode(t.view.ClassesStored()))
+	t.areHashesSaved = true
+	t.batch.Set(t.key(hashesRecord), t.hashes.encode(t.view.ClassesStored()))
 	if t.sparse != nil {
 		t.hasCheckpoint = true
 		t.checkpoint = t.log.Range().To
@@ -42,46 +42,46 @@ func (t *Trees) needsCheckpoints() bool { return t.Keys() >= int64(t.leaves()/le
 func (t *Trees) checkpointIfDue() {
 	log := t.log.Range()
 	if t.hasCheckpoint && t.checkpoint < log.From {
-		t.outdateSavedSums() // the log no longer has the changes since, so the checkpoint only takes space
+		t.outdateSavedHashes() // the log no longer has the changes since, so the checkpoint only takes space
 	}
 	isRecent := t.hasCheckpoint && log.To-t.checkpoint < uint64(t.leaves())
 	switch {
 	case isRecent || !t.needsCheckpoints():
-	case t.sums == nil:
-		t.outdateSavedSums() // the old checkpoint would keep the log from being trimmed
+	case t.hashes == nil:
+		t.outdateSavedHashes() // the old checkpoint would keep the log from being trimmed
 	default:
-		t.SaveSums()
+		t.SaveHashes()
 	}
 }
 
-// outdateSavedSums deletes the saved leaf hashes. Call it when a tree changes without an entry in
+// outdateSavedHashes deletes the saved leaf hashes. Call it when a tree changes without an entry in
 // the key log, because replaying the log could then no longer bring them up to date.
-func (t *Trees) outdateSavedSums() {
-	if t.areSumsSaved {
-		t.batch.Delete(t.key(sumsRecord))
+func (t *Trees) outdateSavedHashes() {
+	if t.areHashesSaved {
+		t.batch.Delete(t.key(hashesRecord))
 	}
 	if t.hasCheckpoint {
 		t.batch.Delete(t.key(checkpointRecord))
 	}
-	t.areSumsSaved = false
+	t.areHashesSaved = false
 	t.hasCheckpoint = false
 	t.checkpoint = 0
 }
 
-// LoadSums loads the key log and the leaf hashes that SaveSums has stored. It ignores a record that can't be used.
-func (t *Trees) LoadSums() error {
+// LoadHashes loads the key log and the leaf hashes that SaveHashes has stored. It ignores a record that can't be used.
+func (t *Trees) LoadHashes() error {
 	if err := t.log.Load(); err != nil {
 		return err
 	}
 	if err := t.loadCheckpoint(); err != nil {
 		return err
 	}
-	encoded, found, err := t.batch.Lookup(t.key(sumsRecord))
+	encoded, found, err := t.batch.Lookup(t.key(hashesRecord))
 	if err != nil || !found {
 		return err
 	}
-	t.areSumsSaved = true
-	t.sums = decodeSums(encoded, t.leaves())
+	t.areHashesSaved = true
+	t.hashes = decodeHashes(encoded, t.leaves())
 	return nil
 }
 
@@ -94,27 +94,27 @@ func (t *Trees) loadCheckpoint() error {
 	return err
 }
 
-// recoverSums brings the leaf hashes loaded from disk up to date by replaying the key log. If they
+// recoverHashes brings the leaf hashes loaded from disk up to date by replaying the key log. If they
 // then don't match the root hashes, it discards them, and a later scan recomputes them.
-func (t *Trees) recoverSums() error {
-	saved := t.sums
-	t.sums = nil
+func (t *Trees) recoverHashes() error {
+	saved := t.hashes
+	t.hashes = nil
 	if t.sparse.roots.isDoubted {
 		return nil
 	}
 	if saved == nil {
-		saved = t.newSums() // the log may reach back to when the vnode was empty
+		saved = t.newHashes() // the log may reach back to when the vnode was empty
 	}
-	want := t.sparse.roots.sums()
+	want := t.sparse.roots.hashes()
 	if !slices.Equal(saved.roots(), want) {
 		if err := t.replayLog(saved); err != nil {
 			return err
 		}
 	}
 	if slices.Equal(saved.roots(), want) {
-		t.sums = saved
+		t.hashes = saved
 	} else {
-		t.outdateSavedSums()
+		t.outdateSavedHashes()
 	}
 	return nil
 }

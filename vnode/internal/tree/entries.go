@@ -76,12 +76,12 @@ func (t *Trees) Change(class int, k replica.Key, before, after Entry) {
 	}
 	old, next := before.share(hash), after.share(hash)
 	change := root{old.sum ^ next.sum, next.count - old.count}
-	if t.sums != nil {
-		t.sums.ofClass(class)[leaf] ^= change.sum
+	if t.hashes != nil {
+		t.hashes.ofClass(class)[leaf] ^= change.sum
 	}
 	sp := t.sparse
 	if sp == nil {
-		t.outdateSavedSums()
+		t.outdateSavedHashes()
 		return
 	}
 	sp.roots.of(class).add(change)

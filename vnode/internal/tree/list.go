@@ -22,7 +22,7 @@ func (t *Trees) Entries(m replica.Entries) (answer replica.EntriesAnswer, _ erro
 		return answer, replica.Invalid("leaves", "leaf %d is out of range: a partition has %d leaves",
 			m.Leaves[i], t.leaves())
 	}
-	tr, err := t.leafSums()
+	tr, err := t.ensureHashes()
 	switch {
 	case err != nil:
 	case m.Quick:
@@ -68,7 +68,7 @@ func (t *Trees) listEntries(m replica.Entries) (answer replica.EntriesAnswer, _ 
 		lower, upper := t.requestedRange(m, i)
 		isResumed := m.Started && i == 0
 		if t.sparse != nil && !isResumed {
-			if t.sums.leaf(m.Class, leaf) == 0 {
+			if t.hashes.leaf(m.Class, leaf) == 0 {
 				continue
 			}
 			if err := t.checkLeaf(m.Class, leaf); err != nil {
@@ -127,7 +127,7 @@ func (t *Trees) awaitLeaves(m replica.Entries, limit int) error {
 
 // checkLeaf returns a corruption error (records.IsCorrupt) if a leaf's entries don't XOR to the leaf's hash.
 func (t *Trees) checkLeaf(class int, leaf uint32) error {
-	rest := t.sums.leaf(class, leaf)
+	rest := t.hashes.leaf(class, leaf)
 	err := t.hashEntries(class, replica.LeafRange{From: leaf, To: leaf + 1}, func(_ uint32, hash uint64) {
 		rest ^= hash
 	})

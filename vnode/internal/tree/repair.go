@@ -26,7 +26,7 @@ func (t *Trees) RepairEntry(
 	}
 	version, hasEntry, err := t.entry(class, k)
 	if records.IsCorrupt(err) {
-		// A corrupt entry is replaced like a missing one. RepairSums corrects the leaf hashes afterwards.
+		// A corrupt entry is replaced like a missing one. RepairHashes corrects the leaf hashes afterwards.
 		version = 0
 		hasEntry = false
 		err = nil
@@ -55,19 +55,19 @@ func (t *Trees) PrefetchRepair(class int, k replica.Key, o causal.Object) {
 }
 
 // RemoveWrongEntries removes the Merkle tree entries in m.Range that can't be parsed, have no
-// object, or are in the wrong tree or leaf. It adds their keys to the answer. Call RepairSums
+// object, or are in the wrong tree or leaf. It adds their keys to the answer. Call RepairHashes
 // afterwards.
 //
 // The first result lists the keys that had a correctly placed tree entry, but no object. The disk
 // must have lost these objects, because a regular removal deletes the entry too.
-func (t *Trees) RemoveWrongEntries(m replica.CheckSums, answer *replica.CheckAnswer) (lost []replica.Key, _ error) {
+func (t *Trees) RemoveWrongEntries(m replica.CheckHashes, answer *replica.CheckAnswer) (lost []replica.Key, _ error) {
 	if err := t.checkRange("range", m.Range); err != nil {
 		return nil, err
 	}
 	if t.sparse == nil {
-		// Compute the leaf hashes while the wrong entries still exist. Otherwise RepairSums could
+		// Compute the leaf hashes while the wrong entries still exist. Otherwise RepairHashes could
 		// not report these hashes as wrong.
-		if _, err := t.leafSums(); err != nil {
+		if _, err := t.ensureHashes(); err != nil {
 			return nil, err
 		}
 	}
@@ -114,10 +114,10 @@ func (t *Trees) RemoveWrongEntries(m replica.CheckSums, answer *replica.CheckAns
 	return lost, nil
 }
 
-// RepairSums recomputes the leaf hashes in m.Range from the tree entries, and counts the wrong
-// hashes in answer.Sums. It does nothing if the trees leave entries out (are sparse). ScanAlong
+// RepairHashes recomputes the leaf hashes in m.Range from the tree entries, and counts the wrong
+// hashes in answer.Hashes. It does nothing if the trees leave entries out (are sparse). ScanAlong
 // checks the hashes of such trees.
-func (t *Trees) RepairSums(m replica.CheckSums, answer *replica.CheckAnswer) error {
+func (t *Trees) RepairHashes(m replica.CheckHashes, answer *replica.CheckAnswer) error {
 	if t.sparse != nil {
 		return nil
 	}
@@ -126,12 +126,12 @@ func (t *Trees) RepairSums(m replica.CheckSums, answer *replica.CheckAnswer) err
 	if err != nil {
 		return err
 	}
-	sums := t.sums.ofClass(m.Class)[m.Range.From:m.Range.To]
-	for i := range sums {
-		if sums[i] != right[i] {
-			answer.Sums++
-			t.outdateSavedSums()
-			sums[i] = right[i]
+	hashes := t.hashes.ofClass(m.Class)[m.Range.From:m.Range.To]
+	for i := range hashes {
+		if hashes[i] != right[i] {
+			answer.Hashes++
+			t.outdateSavedHashes()
+			hashes[i] = right[i]
 		}
 	}
 	return nil
@@ -141,7 +141,7 @@ func (t *Trees) RepairSums(m replica.CheckSums, answer *replica.CheckAnswer) err
 // scanning the objects in step with a replica.CheckTree. Call it for each page of that check:
 //   - The first call begins the scan, and each call advances it up to the key answer.Last.
 //   - Until the scan has ended, answer.Done is set to false.
-//   - At the end, a mismatch adds 1 to answer.Sums, the count of wrong hashes.
+//   - At the end, a mismatch adds 1 to answer.Hashes, the count of wrong hashes.
 //
 // The answer is valid even if the error is a *DataLossError.
 func (t *Trees) ScanAlong(m replica.CheckTree, answer *replica.CheckAnswer) (err error) {
@@ -171,7 +171,7 @@ func (t *Trees) ScanAlong(m replica.CheckTree, answer *replica.CheckAnswer) (err
 	}
 	answer.Done = answer.Done && sp.scan != s
 	if answer.Done && s.isRefuted {
-		answer.Sums++
+		answer.Hashes++
 	}
 	return err
 }
@@ -305,14 +305,14 @@ func (t *Trees) checkInvariants(objects map[replica.Key]causal.Object, entries m
 	if counted > keys || (isExact && counted < keys) {
 		return fmt.Errorf("the tree counts %d keys instead of %d", counted, keys)
 	}
-	if !have.isDoubted && !slices.Equal(have.sums(), right.sums()) {
+	if !have.isDoubted && !slices.Equal(have.hashes(), right.hashes()) {
 		return errors.New("the root hashes don't match the records")
 	}
-	if t.sums == nil {
+	if t.hashes == nil {
 		return nil
 	}
-	for class, sums := range t.sums.byClass {
-		for leaf, sum := range sums {
+	for class, hashes := range t.hashes.byClass {
+		for leaf, sum := range hashes {
 			if sum != 0 {
 				leaves[t.leafID(class, uint32(leaf))] ^= sum
 			}

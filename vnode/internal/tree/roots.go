@@ -15,7 +15,7 @@ import (
 // objects, and a later scan can tell whether a record is missing.
 type roots struct {
 	classes []root
-	// isDoubted says that the roots' hash sums are invalid, and that their key counts may be too low.
+	// isDoubted says that the roots' hashes are invalid, and that their key counts may be too low.
 	isDoubted bool
 	// isUncounted says that the key counts may be too low: they omit the keys written before the
 	// vnode began to store counts.
@@ -48,16 +48,16 @@ func (rs *roots) total() (all root) {
 	return all
 }
 
-// sums returns the root hash of each tree that has keys, ordered by class. A class is the keys with
+// hashes returns the root hash of each tree that has keys, ordered by class. A class is the keys with
 // the same replication factor, and has one tree.
-func (rs *roots) sums() []replica.Root {
-	var sums []replica.Root
+func (rs *roots) hashes() []replica.Root {
+	var hashes []replica.Root
 	for class, r := range rs.classes {
 		if r.sum != 0 {
-			sums = append(sums, replica.Root{Class: class, Sum: r.sum})
+			hashes = append(hashes, replica.Root{Class: class, Hash: r.sum})
 		}
 	}
-	return sums
+	return hashes
 }
 
 // Roots returns the root hash of each tree that has keys. If the objects have to be scanned first,
@@ -65,7 +65,7 @@ func (rs *roots) sums() []replica.Root {
 func (t *Trees) Roots() ([]replica.Root, error) {
 	sp := t.sparse
 	if sp == nil {
-		tr, err := t.leafSums()
+		tr, err := t.ensureHashes()
 		if err != nil {
 			return nil, err
 		}
@@ -74,7 +74,7 @@ func (t *Trees) Roots() ([]replica.Root, error) {
 	if err := t.scanUntil(func() bool { return !sp.roots.isDoubted }, nil, t.pages(1)); err != nil {
 		return nil, t.retryOnLoss(err) // no anti-entropy session has begun, so none has to be aborted
 	}
-	return sp.roots.sums(), nil
+	return sp.roots.hashes(), nil
 }
 
 // TouchRoots makes the next ExecutorState.SaveRoots store the root hashes. Call it only if IsSparse reports true.
@@ -161,7 +161,7 @@ func (t *Trees) LoadRoots() error {
 	if t.isSeenSaved {
 		t.TouchRoots()
 	}
-	return t.recoverSums()
+	return t.recoverHashes()
 }
 
 // The bits in the flags byte of the record that stores the root hashes.

@@ -22,10 +22,10 @@ import (
 // delete it at the other owner too.
 type objectScan struct {
 	next []byte // the engine's key at which the scan continues
-	// Invariant: s.sums and s.roots are up to date for the keys before s.next. A write to such a key
+	// Invariant: s.hashes and s.roots are up to date for the keys before s.next. A write to such a key
 	// updates both.
-	sums  *leafHashes
-	roots roots
+	hashes *leafHashes
+	roots  roots
 	// leaves is the set of Merkle tree leaves whose per-key entries the scan writes.
 	leaves leafSet
 	// isRefuted is set at the end of the scan, if its result contradicts the stored root hashes or key counts.
@@ -38,7 +38,7 @@ type objectScan struct {
 const scanBytes = 256 << 10
 
 func (s *objectScan) add(class int, leaf uint32, change root) {
-	s.sums.ofClass(class)[leaf] ^= change.sum
+	s.hashes.ofClass(class)[leaf] ^= change.sum
 	s.roots.of(class).add(change)
 }
 
@@ -51,7 +51,7 @@ func (s *objectScan) hasPassed(id ring.PartitionID, k replica.Key) bool {
 // beginScan begins a scan, and cancels any running one. The scan writes the missing per-key entries
 // of the given Merkle tree leaves.
 func (t *Trees) beginScan(leaves leafSet) *objectScan {
-	s := &objectScan{sums: t.newSums(), leaves: leaves}
+	s := &objectScan{hashes: t.newHashes(), leaves: leaves}
 	s.next, _ = storage.DataRange(uint32(t.batch.ID))
 	t.sparse.scan = s
 	return s
@@ -300,7 +300,7 @@ func (t *Trees) endScan(s *objectScan) error {
 	}
 	isChanged := !bytes.Equal(sp.roots.append(nil), s.roots.append(nil))
 	sp.roots = s.roots
-	t.sums = s.sums
+	t.hashes = s.hashes
 	sp.confirmedAt = t.view.Now
 	t.checkpointIfDue()
 	sp.indexed.addAll(s.leaves)

@@ -106,13 +106,13 @@ func (t *Trees) becomeSparse(mayLackEntries bool) error {
 		// Try later: the root hashes are computed from the entries.
 		return err
 	}
-	if hasObjects && t.sums == nil {
+	if hasObjects && t.hashes == nil {
 		// Reading all entries is slow and needs a lot of memory. So the vnodes take turns, with a pause
 		// of sparseRetry between them.
 		if t.group.reading != nil || now.Before(t.group.denseUntil) {
 			return nil
 		}
-		err := t.ComputeDenseSums()
+		err := t.ComputeDenseHashes()
 		if records.IsFetching(err) {
 			t.group.reading = t
 			return err
@@ -122,13 +122,13 @@ func (t *Trees) becomeSparse(mayLackEntries bool) error {
 			return err
 		}
 	}
-	tr, err := t.leafSums()
+	tr, err := t.ensureHashes()
 	if err != nil {
 		return err
 	}
 	t.sparse = &sparseState{roots: roots{isUncounted: hasObjects}}
 	for _, r := range tr.roots() {
-		t.sparse.roots.of(r.Class).sum = r.Sum
+		t.sparse.roots.of(r.Class).sum = r.Hash
 	}
 	return nil
 }
@@ -153,9 +153,9 @@ func (t *Trees) Invalidate() {
 	}
 	sp.roots.isDoubted = true
 	sp.scan = nil
-	t.sums = nil
+	t.hashes = nil
 	sp.indexed = nil
-	t.outdateSavedSums()
+	t.outdateSavedHashes()
 	t.TouchRoots()
 }
 

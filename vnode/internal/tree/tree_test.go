@@ -40,7 +40,7 @@ func newOwner(t *testing.T, isSparse bool, names string) *owner {
 func (o *owner) load() {
 	o.group = tree.NewExecutorState(o.View, tree.Config{Leaves: o.leaves, IndexedFor: time.Hour, StaysDense: o.isDense})
 	o.trees = o.group.New(o.Batch, o.History)
-	o.Must(errors.Join(o.trees.LoadSums(), o.trees.LoadRoots()))
+	o.Must(errors.Join(o.trees.LoadHashes(), o.trees.LoadRoots()))
 	o.Must(o.trees.BecomeSparse(false))
 }
 
@@ -97,7 +97,7 @@ func TestScanCountsWritesBehindIt(t *testing.T) {
 	o.Batch.Delete(storage.AppendPartitionMetaKey(nil, uint32(o.Batch.ID), "trees")) // the checkpoint would spare the scan
 	o.Commit()
 	o.crash()
-	_, err := o.trees.Sums(replica.Sums{Class: class})
+	_, err := o.trees.Hashes(replica.Hashes{Class: class})
 	o.Equal("done after one page", err == nil, false)
 	o.put("a")
 	_, err = o.entries()
@@ -174,10 +174,10 @@ func TestScanReturnsALostRecord(t *testing.T) {
 func TestCheckOfADenseTreeFindsALostRecord(t *testing.T) {
 	o := newOwner(t, false, "abc")
 	o.Batch.Delete(o.Batch.DiskKey(parttest.Key("c")))
-	m := replica.CheckSums{Class: class, Range: allLeaves}
+	m := replica.CheckHashes{Class: class, Range: allLeaves}
 	var answer replica.CheckAnswer
 	lost, err := o.trees.RemoveWrongEntries(m, &answer)
-	o.Must(errors.Join(err, o.trees.RepairSums(m, &answer)))
+	o.Must(errors.Join(err, o.trees.RepairHashes(m, &answer)))
 	o.Equal("lost keys", lost, []replica.Key{parttest.Key("c")})
 	o.Equal("roots", o.roots(), newOwner(t, false, "ab").roots())
 }

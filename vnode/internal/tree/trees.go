@@ -18,7 +18,7 @@ import (
 
 // The names of the records that describe a vnode's trees as a whole.
 const (
-	sumsRecord       = "trees"
+	hashesRecord     = "trees"
 	sparseRecord     = "sparse"
 	rootsRecord      = "roots"
 	checkpointRecord = "checkpoint"
@@ -61,11 +61,11 @@ type Trees struct {
 	batch   *records.Batch
 	history *history.History // read-only
 
-	// sums holds the leaf hashes. It is nil until a request needs one.
-	sums *leafHashes
-	// areSumsSaved is true if the leaf hashes are saved on disk. A change to a tree must then either be
+	// hashes holds the leaf hashes. It is nil until a request needs one.
+	hashes *leafHashes
+	// areHashesSaved is true if the leaf hashes are saved on disk. A change to a tree must then either be
 	// written to the key log, or delete the saved hashes.
-	areSumsSaved bool
+	areHashesSaved bool
 	// checkpoint is the key log's end position at the time the leaf hashes were saved. It is 0 if
 	// hasCheckpoint is false.
 	checkpoint    uint64
@@ -83,7 +83,7 @@ type Trees struct {
 	denseUntil time.Time
 }
 
-// New returns the trees of the vnode that b and h belong to. Call LoadCursor, LoadSums and then
+// New returns the trees of the vnode that b and h belong to. Call LoadCursor, LoadHashes and then
 // LoadRoots before anything else.
 func (g *ExecutorState) New(b *records.Batch, h *history.History) *Trees {
 	return &Trees{group: g, view: g.view, batch: b, history: h, log: keylog.New(b)}
@@ -129,9 +129,9 @@ func MissingRecords(n int64) string {
 // removed their objects.
 func (t *Trees) Drop(class int) {
 	t.batch.DeleteRange(storage.TreeRange(uint32(t.batch.ID), uint8(class), 0, t.leaves()))
-	t.outdateSavedSums()
-	if t.sums != nil {
-		delete(t.sums.byClass, class)
+	t.outdateSavedHashes()
+	if t.hashes != nil {
+		delete(t.hashes.byClass, class)
 	}
 	if sp := t.sparse; sp != nil {
 		*sp.roots.of(class) = root{}
@@ -144,11 +144,11 @@ func (t *Trees) Drop(class int) {
 func (t *Trees) Empty() {
 	t.clearLog()
 	t.SaveCursor(replica.ScanCursor{})
-	t.sums = nil
+	t.hashes = nil
 	if t.sparse != nil {
 		t.removeRoots()
 		*t.sparse = sparseState{}
-		t.sums = t.newSums()
+		t.hashes = t.newHashes()
 	}
 }
 
