@@ -48,7 +48,7 @@ func wantWarnings(t *testing.T, got []string, want ...string) {
 func TestStatusFields(t *testing.T) {
 	a := newAgreed(t)
 	a.self = Self{ID: idOf("b"), StartCommitted: true, Uptime: time.Minute, Memory: Memory{UsedBytes: 110, LimitBytes: 100}}
-	a.self.IO = IO{Syncs: reports.Way{"blocking", "tmpfs"}, Sockets: reports.Way{Name: "raw"}, Transport: reports.Way{Name: "direct"}}
+	a.self.IO = IO{Syncs: reports.Way{Name: "blocking", Reason: "tmpfs"}, Sockets: reports.Way{Name: "raw"}, Transport: reports.Way{Name: "direct"}}
 	a.roles = map[ring.MemberID]string{idOf("a"): "leader", idOf("b"): "voter"}
 	a.disk, a.dead["d"] = reports.Disk{FreeBytes: 3, ReserveBytes: 2, StoreBytes: 1}, true
 	a.setMember("b", func(m *state.Member) { m.Gossip, m.HTTP, m.Zone, m.Weight, m.Starts = "h:2", "h:3", "z", 4, 6 })
