@@ -38,7 +38,7 @@
 //     write the next dot of its actor, and drops the siblings that the client's context covers. If
 //     it needs to know more, it saves nothing and says so, as with [replica.AskOthers]. The Put then
 //     reads from the other owners and tries again, or hands the write to one of them.
-//  5. The vnode adds the object and its derived data to the open batch (partition.save). It answers
+//  5. The vnode adds the object and its derived data to the open batch (objectStore.save). It answers
 //     [replica.Prepared] with the object at once, and holds [replica.Committed] back.
 //  6. Put.replicate sends the object to the other owners as [replica.Store], so that all disks sync
 //     at the same time. If an owner is down, fails, or has not acknowledged after View.SloppyAfter,

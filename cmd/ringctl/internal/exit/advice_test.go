@@ -53,7 +53,7 @@ func TestNamesOfBucketsAndKeysGetNoAdvice(t *testing.T) {
 // has no reason.
 func TestAdviceIsForRefusalsThatExist(t *testing.T) {
 	var source strings.Builder
-	for _, dir := range []string{"cluster", "cluster/account", "cluster/state", "internal/admin", "internal/feature/entity", "internal/feature/feed", "internal/front/grpc", "internal/member/quotas", "internal/request", "internal/request/*", "replica", "vnode"} {
+	for _, dir := range []string{"cluster", "cluster/*", "internal/admin", "internal/feature/entity", "internal/feature/feed", "internal/front/grpc", "internal/member/quotas", "internal/request", "internal/request/*", "replica", "vnode"} {
 		files, _ := filepath.Glob(filepath.Join("../../../..", dir, "*.go")) // fails only for a bad pattern
 		for _, file := range files {
 			text, err := os.ReadFile(file)
