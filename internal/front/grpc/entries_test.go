@@ -65,10 +65,11 @@ func TestFetchCounter(t *testing.T) {
 		first := partsCall{replica.Parts{Key: partKey("counter", crdt.Part{}), Limit: fetchMax}, readOptions}
 		second := first
 		second.After = f.parts[1].Name
-		f.wantCalls(first, second, replica.Get{Key: partKey("counter", crdt.Folded()), Options: readOptions})
+		latest := partsCall{new(quorum.CounterRead).Latest(first.Key), readOptions} // the fixture answers with a first page
+		sum := replica.Get{Key: partKey("counter", crdt.Folded()), Options: readOptions}
+		f.wantCalls(latest, first, second, sum)
 		wantMessage(t, f.ask(requestFor("fetch", "counter", readFields+"count_only:true limit:1")), "fetch{count:1}")
-		first.Heads, second.Heads = true, true
-		f.wantCalls(first, second)
+		f.wantCalls(latest, first, second, sum)
 		f.failEachCall(f.ask, requestFor("fetch", "counter", ""))
 		f.parts = nil
 		wantMessage(t, f.ask(requestFor("fetch", "counter", "")), "fetch{}")

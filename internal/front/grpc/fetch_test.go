@@ -40,6 +40,9 @@ func (m *pages) BucketType(context.Context, string) (replica.BucketType, error) 
 }
 
 func (m *pages) Parts(_ context.Context, ask replica.Parts, _ replica.Options) (quorum.Parts, error) {
+	if ask.Latest {
+		return quorum.Parts{}, nil // as if an owner ran release 0.8, so that all pages are read
+	}
 	if len(m.pages) == 0 || ask.Limit <= 0 {
 		return quorum.Parts{}, replica.Errorf(replica.KindUnavailable, "1 of 2 owners answered")
 	}
