@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/version"
 	"github.com/ringd/ringd/replica"
 )
@@ -62,11 +63,17 @@ func checkNotAmongOldReleases(replies []addressedResponse) (refusal error) {
 	return refusal
 }
 
-// checkReleasesOfOthers returns an error if a member of release 0.7 runs.
+// checkReleasesOfOthers returns an error if a member of release 0.7 runs, unless the cluster has recorded
+// a start of this release. That member was then unreachable during the upgrade, and is the one out of
+// place. Otherwise it could keep all others from restarting.
 func (n *Node) checkReleasesOfOthers(ctx context.Context) error {
+	members := slices.Collect(maps.Values(n.State().Members))
+	hasUpgraded := func(m state.Member) bool { return m.WireVersion > sharedWireVersion && m.Starts > 0 }
+	if slices.ContainsFunc(members, hasUpgraded) {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)
 	defer cancel()
-	members := slices.Collect(maps.Values(n.State().Members))
 	refusals := make([]error, len(members))
 	var all sync.WaitGroup
 	for i, m := range members {

@@ -37,6 +37,20 @@ func TestNoStartBesideRelease07(t *testing.T) {
 	wantEqual(t, "the refusal lasts", state.IsRefusal(err), true)
 }
 
+// The member m2 was unreachable while the others were upgraded.
+func TestRelease07BlocksNoStartInAnUpgradedCluster(t *testing.T) {
+	h := idleHost(t)
+	old := startMember(memberID(2), 0, "m2:1")
+	old.StartMember.WireVersion = sharedWireVersion
+	upgraded := startMember(memberID(1), h.node.State().Members[memberID(1)].Starts, "m1:1")
+	upgraded.StartMember.WireVersion = sharedWireVersion + 1
+	h.net.play("m2:1", answers(callResponse{From: memberID(2)}))
+	h.adopt(after(h.node.State(), old))
+	mustSay(t, h.node.checkReleasesOfOthers(within(t)), "member m2 runs a release older than 0.8")
+	h.adopt(after(h.node.State(), upgraded))
+	check(t, h.node.checkReleasesOfOthers(within(t)))
+}
+
 func TestNoStartAmongReleasesUpTo06(t *testing.T) {
 	h := idleHost(t)
 	h.net.play("m1:1", func(context.Context, string, callRequest) (callResponse, error) {
