@@ -76,6 +76,7 @@ func TestImportRefusesFilesAsAWhole(t *testing.T) {
 		"header.csv":     {"key,value", "is not JSON"},
 		"sheet.xlsx":     {"PK\x03\x04\x14\x00\x06\x00", "save the sheet as text"},
 		"sheet.gz":       {gzipped(t, "PK\x03\x04\x14\x00"), "save the sheet as text"},
+		"short.bz2":      {"BZh91AY&SY\x8a\x9f\x2c\x51\x00\x00\x0a\x48", "unpack it"},
 		"utf32.csv":      {"\xff\xfe\x00\x00a\x00\x00\x00", "not text in UTF-8 or UTF-16"},
 		"nogzip.jsonl":   {"\x1f\x8bx", "can't be read as gzip"},
 		"page.html":      {"<html>\n<body>\n</body></html>\n", "is not JSON"},

@@ -66,7 +66,7 @@ func (t *textSource) open() (*bufio.Reader, error) {
 
 // signatureBytes is how far an import looks for a zero byte. Spreadsheets, most archives and text in
 // UTF-32 have one there.
-const signatureBytes = 10
+const signatureBytes = 16
 
 // unpacked returns the content of r, which may be compressed with gzip.
 func unpacked(r io.Reader) (*bufio.Reader, error) {
