@@ -64,7 +64,7 @@ func readYAML(path string) (map[string]yaml.Node, error) {
 	var found, more map[string]yaml.Node
 	documents := yaml.NewDecoder(bytes.NewReader(text))
 	if err := documents.Decode(&found); err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
+		return nil, fmt.Errorf("%w (usual causes: tabs, no-break spaces, or a Markdown fence)", err)
 	}
 	if err := documents.Decode(&more); !errors.Is(err, io.EOF) {
 		return nil, errors.New("the file has several documents, with --- between them: put all settings into one")

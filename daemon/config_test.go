@@ -86,7 +86,7 @@ func TestConfigFileRefused(t *testing.T) {
 		"rack: a":                     `there is no setting "rack"; ringd --help names them`,
 		"zone: Z\xfcrich":             "save it as UTF-8",
 		"zone: a\n---\nzone: b\n":     "several documents",
-		"name: a\nzone:\u00a0b":       "yaml: line",
+		"name: a\nzone:\u00a0b":       "no-break spaces",
 		"```yaml\nname: a\n```":       "cannot start any token",
 		"join:\n\t- a:7600":           "line 2: found character",
 		"z\x00o\x00n\x00e\x00:\x00":   "control characters",
