@@ -17,7 +17,7 @@ const inClone = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url
 // The libraries retry without a word, so they have no timedOut.
 const LANGUAGES = [
   { heading: 'curl', user: 'erin', needs: 'command -v curl openssl', timedOut: /504/ },
-  { heading: 'Python', user: 'frank', needs: `${PYTHON} -c 'import httpx'` },
+  { heading: 'Python', user: 'frank', needs: `${PYTHON} -c 'import httptools'` },
   { heading: 'JavaScript', user: 'grace', needs: 'command -v node' },
   { heading: 'gRPC', user: 'heidi', needs: 'command -v grpc_python_plugin', timedOut: /after DEADLINE_EXCEEDED/, protocol: 'grpc' },
 ];

@@ -1,4 +1,4 @@
-"""Compares the client's CPU time for a get with that of a bare request by the same HTTP library, in short turns.
+"""Compares the client's CPU time for a get with that of a bare request by the standard library, in short turns.
 
 It does the same for the members' CPU time for a put of a strict key.
 """
@@ -13,8 +13,6 @@ from collections.abc import Callable
 from contextlib import closing
 from http.client import HTTPConnection
 from pathlib import Path
-
-import httpx
 
 import ringd
 
@@ -37,18 +35,21 @@ async def compare(name: str, library: Callable[[], object], bare: Callable[[], o
     turns = [(await microseconds(library), await microseconds(bare)) for _ in range(TURNS)]
     ours, theirs = (statistics.median(times) for times in zip(*turns))
     ratio = statistics.median(a / b for a, b in turns)
-    print(f"{name}: {ours:.0f} µs, httpx {httpx.__version__}: {theirs:.0f} µs, median ratio {ratio:.2f}", flush=True)
+    print(f"{name}: {ours:.0f} µs, http.client: {theirs:.0f} µs, median ratio {ratio:.2f}", flush=True)
 
 
 async def measure(address: str) -> None:
-    url = f"http://{address}/v1/buckets/b/keys/k"
-    with ringd.Client(address) as db, httpx.Client(trust_env=False) as http:
+    def get_bare() -> None:
+        http.request("GET", "/v1/buckets/b/keys/k")
+        http.getresponse().read()
+
+    with ringd.Client(address) as db, closing(HTTPConnection(address)) as http:
         bucket = db.bucket("b")
         bucket.put("k", {"text": "x" * 89})
-        await compare("python", lambda: bucket.get("k"), lambda: http.get(url))
-    async with ringd.AsyncClient(address) as async_db, httpx.AsyncClient(trust_env=False) as async_http:
-        async_bucket = async_db.bucket("b")
-        await compare("asyncio", lambda: async_bucket.get("k"), lambda: async_http.get(url))
+        await compare("python", lambda: bucket.get("k"), get_bare)
+        async with ringd.AsyncClient(address) as async_db:
+            async_bucket = async_db.bucket("b")
+            await compare("asyncio", lambda: async_bucket.get("k"), get_bare)
 
 
 def members_seconds(cluster: Cluster) -> float:
@@ -57,7 +58,7 @@ def members_seconds(cluster: Cluster) -> float:
 
 
 def compare_strict_puts(cluster: Cluster) -> None:
-    def put_bare(key: str) -> None:  # httpx would wait 40 ms for an ACK, and the members' idle work would count
+    def put_bare(key: str) -> None:
         http.request("PUT", f"/v1/types/strict/buckets/bare/keys/{key}", b"1", {"Content-Type": "application/json"})
         with http.getresponse() as response:
             assert response.status == 204

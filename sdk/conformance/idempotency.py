@@ -1,8 +1,8 @@
 """The conformance cases of idempotency keys: those of callers, and the series of strict writes."""
 
 import re
-
-import httpx
+from contextlib import closing
+from http.client import HTTPConnection
 
 import ringd
 
@@ -25,11 +25,13 @@ class Idempotency(Case):
         return ["".join(re.findall(r"ringd-series-.{12}(\w+)", exchange.head)) for exchange in self.network.seen(WRITE)]
 
     def test_idempotency_key_is_that_of_a_bare_request(self) -> None:
-        http = self.enterContext(httpx.Client(trust_env=False, timeout=WITHIN))
-        url = f"http://{self.cluster.addresses[0]}/v1/types/counter/buckets/{self.name}/counters/k?by=1"
+        http = self.enterContext(closing(HTTPConnection(self.cluster.addresses[0], timeout=WITHIN)))
+        path = f"/v1/types/counter/buckets/{self.name}/counters/k?by=1"
         headers = {key: key for key in ("order:17.1", "a b/%41+(*)", "ü😀")} | {" a\n ": "%20a%0A%20"}
         for count, (key, header) in enumerate(headers.items(), 1):
-            http.post(url, headers={b"Idempotency-Key": header.encode()}).raise_for_status()
+            http.request("POST", path, headers={"Idempotency-Key": header.encode().decode("latin-1")})
+            with http.getresponse() as response:
+                self.assertEqual(response.status, 200, response.read())
             self.assertEqual(self.bucket("counter").counter("k").increment(1, idempotency_key=key), count)
 
     def test_writes_of_a_strict_key_share_a_series(self) -> None:

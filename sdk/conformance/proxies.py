@@ -1,6 +1,7 @@
 """The conformance cases of a client that has a proxy before it, or only one address."""
 
 import itertools
+import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -10,7 +11,7 @@ from .balancers import FILES, running_balancer
 from .case import Case, concurrently
 from .cluster import until
 from .failures import WRITE
-from .network import Exchange, forward, freeze, lose_answer, problem, refuse, replace_answer
+from .network import Exchange, Fate, forward, freeze, lose_answer, problem, refuse, replace_answer
 
 
 class Proxies(Case):
@@ -24,6 +25,39 @@ class Proxies(Case):
     def test_answer_of_a_proxy_ends_no_doubt(self) -> None:
         self.network.plan(WRITE, lose_answer, replace_answer(412))
         self.assertRaises(ringd.MaybeApplied, self.bucket("strict").put, "k", 1, if_absent=True)
+
+    def test_answer_may_have_any_framing(self) -> None:
+        def answer_with(answer: bytes) -> Fate:
+            def fate(exchange: Exchange) -> None:
+                exchange.client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                for byte in answer:
+                    exchange.client.sendall(bytes([byte]))
+
+            return fate
+
+        ok = b"HTTP/1.1 200 OK\r\nConnection: close\r\n"
+        chunked = ok + b"Transfer-Encoding: chunked\r\n\r\n1\r\n1\r\n1\r\n2\r\n"
+        for answer in chunked + b"0\r\n\r\n", ok + b"\r\n12", b"HTTP/1.1 103 Hints\r\n\r\n" + ok + b"CONTENT-length: 2\r\n\r\n12":
+            self.network.plan("GET", answer_with(answer))
+            self.assertEqual(self.bucket().get("k"), 12, answer)
+        for broken in chunked, ok, b"SSH-2.0\r\n":
+            self.network.plan("GET", answer_with(broken))
+            self.assertIsNone(self.bucket().get("k"), broken)
+
+    def test_connection_that_a_proxy_has_closed_costs_no_attempt(self) -> None:
+        def keep_alive(exchange: Exchange) -> None:
+            exchange.client.sendall(exchange.deliver().replace(b"Connection: close\r\n", b""))
+            exchange.client.shutdown(socket.SHUT_WR)
+            is_closed.set()
+
+        is_closed = threading.Event()
+        bucket = self.connect(self.network.addresses[:1]).bucket(self.name)
+        self.network.plan("GET", keep_alive)
+        bucket.get("k")
+        is_closed.wait()
+        self.bucket().get("k")  # gives an event loop a turn
+        bucket.put("k", 1)
+        self.assertEqual(["Ringd-Resent" in exchange.head for exchange in self.network.seen(WRITE)], [False])
 
     def test_resend_waits_until_the_proxy_reaches_a_member(self) -> None:
         self.network.plan("", replace_answer(503), refuse(502), refuse(502))

@@ -69,6 +69,10 @@ class Slips(Case):
         bucket.delete("k", context=current)
         self.assertIsNone(bucket.get("k"))
 
+    def test_line_break_in_a_context_adds_no_header(self) -> None:
+        self.assertRaises(REFUSED, self.bucket().put, "k", 1, context='"\r\nRingd-Metadata: a="')
+        self.assertEqual(self.network.seen("PUT"), [])
+
     def test_list_of_operations_is_a_json_patch(self) -> None:
         bucket = self.bucket("strict")
         add_one = [{"op": "increment", "path": "/0", "value": 1}]

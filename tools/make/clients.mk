@@ -6,7 +6,7 @@ JOBS ?= 10000
 QUEUES ?= all
 STORES ?= ringd,redis
 
-# The Python that tests and packs the client library. Debian installs httpx and hatchling for this one.
+# The Python that tests and packs the client library. Debian installs httptools and hatchling for this one.
 export PYTHON ?= /usr/bin/python3
 SDK_PYTHON = PYTHONPATH=sdk:sdk/python $(PYTHON)
 
@@ -25,7 +25,7 @@ client-test.sdk = $(client-test.build) && (cd sdk/typescript && npm run lint) &&
 	$(SDK_PYTHON) -m unittest discover -s sdk/conformance -t sdk $(ARGS)
 #: the libraries against a ledger for five minutes, directly and behind proxies, while members are killed and paused (ARGS=--naive must fail)
 client-test.ledger = $(client-test.build) && $(SDK_PYTHON) -m conformance.ledger $(ARGS)
-#: the examples of docs/languages.md, examples/shop and examples/node; needs python3-httpx, python3-pytest and nginx
+#: the examples of docs/languages.md, examples/shop and examples/node; needs python3-httptools, python3-pytest and nginx
 client-test.examples = $(BUILD) && $(BUILD_TYPESCRIPT) && \
 	node --test examples/languages/languages.test.js && \
 	$(PYTHON) -B examples/shop/test/shop_test.py && \

@@ -3,32 +3,34 @@
 import asyncio
 import inspect
 import ssl
-import time
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine, Generator
+from collections import defaultdict
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator
 from typing import Any, cast
 
-import httpx
+from ._http import Answer, Io, Pool, is_readable, no_answer, wait_max
+from ._steps import Effect, Emit, Invoke, Items, Response, Send, Sleep, Steps, T
 
-from ._steps import LIMITS, Effect, Emit, Invoke, Items, Response, Send, Sleep, Steps, T
+UNREAD_BYTES_MAX = 1 << 18  # of a stream whose loop is busy
+NEXT_ADDRESS_AFTER = 0.25  # seconds after which a connection also tries the host's next IP address
 
 
-class _Pool:
-    """The connections to one member. Each transport has one, because httpx scans its whole pool for each request."""
+class _LoopPool(Pool):
+    """The connections of one event loop, and the limit on those in use."""
 
-    def __init__(self, size: int) -> None:
+    def __init__(self, tls: ssl.SSLContext, size: int) -> None:
+        super().__init__(_Connection, tls, size)
         self.loop = asyncio.get_running_loop()
-        self.idle: list[httpx.AsyncHTTPTransport] = []
-        self.slots = asyncio.Semaphore(size)
+        self.slots: defaultdict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(size))  # by origin
 
 
 class Async:
-    """Runs operations in the caller's task, and keeps the idle connections."""
+    """Runs operations in the caller's task."""
 
     def __init__(self, tls: ssl.SSLContext, pool_size: int) -> None:
-        self.tls = tls
-        self.closed = False
+        self._tls = tls
         self._pool_size = pool_size
-        self._pools: dict[str, _Pool] = {}
+        self._pool: _LoopPool | None = None
+        self._closed = False
 
     async def run(self, steps: Steps[T]) -> T:
         return cast(T, await _Run(self).advance(steps))
@@ -39,26 +41,24 @@ class Async:
             while emitted := await run.advance(steps):
                 yield emitted.item
         finally:
-            await run.close_stream()
+            run.close_stream()
 
     def spawn(self, steps: Steps[None]) -> Callable[[], object]:
         """Runs steps in the background, and returns a function that stops them."""
         return asyncio.create_task(self.run(steps)).cancel
 
-    def pool(self, origin: str) -> _Pool:
-        if self.closed:
+    def pool(self) -> _LoopPool:
+        if self._closed:
             raise RuntimeError("the client is closed")
-        pool = self._pools.get(origin)
-        if pool is None or pool.loop is not asyncio.get_running_loop():  # as after a fork, or in a second asyncio.run
-            pool = _Pool(self._pool_size)
-            self._pools[origin] = pool
-        return pool
+        if not self._pool or self._pool.loop is not asyncio.get_running_loop():  # as after a fork, or in a second asyncio.run
+            self._pool = _LoopPool(self._tls, self._pool_size)
+        return self._pool
 
     async def close(self) -> None:
-        self.closed = True
-        for pool in self._pools.values():
-            while pool.idle and pool.loop is asyncio.get_running_loop():
-                await pool.idle.pop().aclose()
+        self._closed = True
+        if self._pool and self._pool.loop is asyncio.get_running_loop():
+            self._pool.close()
+            await asyncio.sleep(0)  # the loop closes the sockets in its next turn
 
 
 class _Run:
@@ -66,8 +66,8 @@ class _Run:
 
     def __init__(self, driver: Async) -> None:
         self._driver = driver
-        self._stream: httpx.Response | None = None
-        self._chunks: AsyncIterator[bytes]
+        self._stream: Answer | None = None
+        self._silence_max = 0.0
 
     async def advance(self, steps: Generator[Any, Any, Any]) -> Any:
         """Performs effects, and returns the next Emit or the operation's result."""
@@ -86,81 +86,143 @@ class _Run:
 
     async def _perform(self, effect: Effect) -> object:
         if isinstance(effect, Send):
-            try:
-                return await _in_own_task(self._send_in_turn(effect), effect.delays_cancellation)
-            except (httpx.TransportError, OSError) as error:
-                raise effect.failure(error) from error
+            return await (_uninterrupted(self._send(effect)) if effect.delays_cancellation else self._send(effect))
         if isinstance(effect, Sleep):
             return await asyncio.sleep(effect.seconds, None)
         if isinstance(effect, Invoke):
             result = effect.function(effect.argument)
             return await result if inspect.isawaitable(result) else result
-        try:
-            return await _in_own_task(self._receive())
-        except (httpx.TransportError, OSError):
-            return b""
+        assert self._stream
+        return await _complete(self._stream.receive(self._silence_max))
 
-    async def _receive(self) -> bytes:
-        return await anext(self._chunks, b"")
-
-    async def _send_in_turn(self, send: Send) -> Response:
-        pool = self._driver.pool(send.origin)
-        if send.skips_pool:
-            return await self._send(send, pool)
+    async def _send(self, send: Send) -> Response:
+        self.close_stream()
+        self._silence_max = send.silence_max
+        pool = self._driver.pool()
+        slots = None if send.skips_pool else pool.slots[send.member.origin]
+        if slots:
+            await _acquire(slots, send)
         try:
-            async with asyncio.timeout(min(send.timeout, send.deadline - time.monotonic())):
-                await pool.slots.acquire()
-        except TimeoutError:
-            raise httpx.PoolTimeout("all connections are in use (pool_size)") from None
-        try:
-            return await self._send(send, pool)
+            response, self._stream = await _complete(pool.exchange(send))
         finally:
-            pool.slots.release()
+            if slots:
+                slots.release()
+        return response
 
-    async def _send(self, send: Send, pool: _Pool) -> Response:
-        await self.close_stream()
-        request = send.to_httpx(time.monotonic())
-        transport = pool.idle.pop() if pool.idle else httpx.AsyncHTTPTransport(verify=self._driver.tls, limits=LIMITS)
-        response = await transport.handle_async_request(request)
-        if send.silence_max and response.status_code == 200:
-            request.extensions["timeout"]["read"] = send.silence_max  # httpcore looks it up again for the body
-            self._stream = response
-            self._chunks = response.aiter_raw()
-            return Response(200, response.headers, b"")
-        chunks: list[bytes] = []
-        try:
-            async for chunk in response.aiter_raw():
-                if chunks and time.monotonic() > send.deadline:
-                    raise httpx.ReadTimeout("the answer arrives too slowly")
-                chunks.append(chunk)
-        finally:
-            await response.aclose()
-        if self._driver.closed:
-            await transport.aclose()
-        else:
-            pool.idle.append(transport)
-        return Response(response.status_code, response.headers, b"".join(chunks))
-
-    async def close_stream(self) -> None:
+    def close_stream(self) -> None:
         if self._stream:
-            await self._stream.aclose()
+            self._stream.connection.close()
             self._stream = None
 
 
-async def _in_own_task(io: Coroutine[Any, Any, T], delays_cancellation: bool = False) -> T:
-    """Keeps httpx's cancellations from the caller's task.
-
-    anyio 3 cancels the current task for its timeouts and while it connects, and leaves the task marked as cancelled.
-    An asyncio.timeout in that task would then raise CancelledError.
-    """
-    task = asyncio.create_task(io)
+async def _acquire(slots: asyncio.Semaphore, send: Send) -> None:
+    if not slots.locked():  # saves a timer
+        await slots.acquire()
+        return
     try:
-        await asyncio.wait([task])
+        async with asyncio.timeout(wait_max(send)):
+            await slots.acquire()
+    except TimeoutError:
+        raise no_answer(send.member, TimeoutError("all connections are in use (pool_size)"), was_sent=False) from None
+
+
+async def _uninterrupted(work: Coroutine[Any, Any, T]) -> T:
+    """Lets the work end before a cancellation takes effect."""
+    task = asyncio.create_task(work)
+    try:
+        return await asyncio.shield(task)
     except asyncio.CancelledError:
-        while not delays_cancellation and task.cancel():  # anyio may take a cancellation for its own, and go on
-            await asyncio.wait([task], timeout=0.1)
         await asyncio.gather(task, return_exceptions=True)
         raise
-    if task.cancelled():
-        raise httpx.ReadError("the attempt was interrupted")
-    return task.result()
+
+
+async def _complete(io: Io[T]) -> T:
+    try:
+        step = next(io)
+        while True:
+            try:
+                result = await step
+            except (Exception, asyncio.CancelledError) as error:
+                step = io.throw(error)
+            else:
+                step = io.send(result)
+    except StopIteration as end:
+        return cast(T, end.value)
+
+
+class _Connection(asyncio.Protocol):
+    """See _http.Connection. asyncio's streams would not do: one that is freed after a fork stops the parent's reads."""
+
+    _transport: asyncio.Transport
+
+    def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._unread = b""
+        self._is_congested = False
+        self._has_ended = False
+        self._failure: Exception | None = None
+        self._waiter: asyncio.Future[bool] | None = None
+
+    async def open(self, host: str, port: int, tls: ssl.SSLContext | None, timeout: float) -> None:
+        is_standard = isinstance(self._loop, asyncio.BaseEventLoop)  # uvloop lacks the option
+        options: dict[str, Any] = {"happy_eyeballs_delay": NEXT_ADDRESS_AFTER} if is_standard else {}
+        async with asyncio.timeout(timeout):
+            self._transport, _ = await self._loop.create_connection(lambda: self, host, port, ssl=tls, **options)
+
+    async def write(self, data: bytes, timeout: float) -> None:
+        if self._transport.is_closing():
+            raise ConnectionError("the connection has ended")
+        self._transport.write(data)
+        while self._is_congested and not (self._unread or self._has_ended):
+            await self._await_event(timeout)
+
+    async def read(self, timeout: float) -> bytes:
+        while not (self._unread or self._has_ended):
+            await self._await_event(timeout)
+        if self._failure and not self._unread:
+            raise self._failure
+        if len(self._unread) > UNREAD_BYTES_MAX and not self._has_ended:
+            self._transport.resume_reading()
+        data = self._unread
+        self._unread = b""
+        return data
+
+    def is_quiet(self) -> bool:
+        if self._unread or self._is_congested or self._has_ended or self._transport.is_closing():
+            return False
+        return not is_readable(self._transport.get_extra_info("socket").fileno())  # the loop may have been blocked
+
+    def close(self) -> None:
+        if hasattr(self, "_transport") and not self._has_ended and not self._loop.is_closed():
+            self._transport.abort()
+
+    def data_received(self, data: bytes) -> None:
+        self._unread += data
+        if len(self._unread) > UNREAD_BYTES_MAX:
+            self._transport.pause_reading()
+        self._wake(True)
+
+    def connection_lost(self, failure: Exception | None) -> None:
+        self._has_ended = True
+        self._failure = failure
+        self._wake(True)
+
+    def pause_writing(self) -> None:
+        self._is_congested = True
+
+    def resume_writing(self) -> None:
+        self._is_congested = False
+        self._wake(True)
+
+    async def _await_event(self, timeout: float) -> None:
+        self._waiter = self._loop.create_future()
+        timer = self._loop.call_later(timeout, self._wake, False)
+        try:
+            if not await self._waiter:
+                raise TimeoutError("timed out")
+        finally:
+            timer.cancel()
+
+    def _wake(self, is_event: bool) -> None:
+        if self._waiter and not self._waiter.done():
+            self._waiter.set_result(is_event)

@@ -5,28 +5,22 @@ import os
 import socket
 import ssl
 import threading
-import time
-from collections import defaultdict
-from collections.abc import Callable, Generator, Iterator
-from contextlib import suppress
+from collections.abc import Callable, Generator
 from typing import Any, cast
 
-import httpx
+from ._http import Answer, Io, Pool, is_readable
+from ._steps import Effect, Emit, Invoke, Items, Send, Sleep, Steps, T
 
-from ._steps import LIMITS, Effect, Emit, Invoke, Items, Response, Send, Sleep, Steps, T
+CHUNK_BYTES = 1 << 16
 
 
 class Blocking:
-    """Runs operations in the caller's thread, and keeps the idle connections.
-
-    Each transport has one connection, and one thread at a time. Threads share only lists, whose append and pop are
-    atomic. So there is no lock that a fork could leave locked.
-    """
+    """Runs operations in the caller's thread."""
 
     def __init__(self, tls: ssl.SSLContext, pool_size: int) -> None:
         self._tls = tls
         self._pool_size = pool_size
-        self._idle: defaultdict[tuple[int, str], list[httpx.HTTPTransport]] = defaultdict(list)  # by process and origin
+        self._pools: dict[int, Pool] = {}  # by process
         self._closed = False
 
     def run(self, steps: Steps[T], stop: threading.Event | None = None) -> T:
@@ -46,27 +40,16 @@ class Blocking:
         threading.Thread(target=self.run, args=(steps, stop), name="ringd", daemon=True).start()
         return stop.set
 
-    def take(self, origin: str) -> httpx.HTTPTransport:
+    def pool(self) -> Pool:
         if self._closed:
             raise RuntimeError("the client is closed")
-        try:
-            return self._idle[os.getpid(), origin].pop()
-        except IndexError:
-            return httpx.HTTPTransport(verify=self._tls, limits=LIMITS)
-
-    def give_back(self, origin: str, transport: httpx.HTTPTransport) -> None:
-        idle = self._idle[os.getpid(), origin]
-        if self._closed or len(idle) >= self._pool_size:
-            transport.close()
-        else:
-            idle.append(transport)
+        process = os.getpid()
+        return self._pools.get(process) or self._pools.setdefault(process, Pool(_Connection, self._tls, self._pool_size))
 
     def close(self) -> None:
         self._closed = True
-        for idle in list(self._idle.values()):
-            with suppress(IndexError):
-                while True:
-                    idle.pop().close()
+        for pool in list(self._pools.values()):
+            pool.close()
 
 
 class _Run:
@@ -75,8 +58,8 @@ class _Run:
     def __init__(self, driver: Blocking, stop: threading.Event | None) -> None:
         self._driver = driver
         self._stop = stop
-        self._stream: httpx.Response | None = None
-        self._chunks: Iterator[bytes]
+        self._stream: Answer | None = None
+        self._silence_max = 0.0
 
     def advance(self, steps: Generator[Any, Any, Any]) -> Any:
         """Performs effects, and returns the next Emit or the operation's result."""
@@ -97,10 +80,10 @@ class _Run:
 
     def _perform(self, effect: Effect) -> object:
         if isinstance(effect, Send):
-            try:
-                return self._send(effect)
-            except (httpx.TransportError, OSError) as error:
-                raise effect.failure(error) from error
+            self.close_stream()
+            self._silence_max = effect.silence_max
+            response, self._stream = _complete(self._driver.pool().exchange(effect))
+            return response
         if isinstance(effect, Sleep):
             return (self._stop or threading.Event()).wait(effect.seconds)
         if isinstance(effect, Invoke):
@@ -109,40 +92,52 @@ class _Run:
                 result.close()
                 raise TypeError("a blocking Client can't await a function: use AsyncClient")
             return result
-        try:
-            return next(self._chunks, b"")
-        except (httpx.TransportError, OSError):
-            return b""
-
-    def _send(self, send: Send) -> Response:
-        self.close_stream()
-        request = send.to_httpx(time.monotonic())
-        transport = self._driver.take(send.origin)
-        response = transport.handle_request(request)
-        _disable_nagle(response)
-        if send.silence_max and response.status_code == 200:
-            request.extensions["timeout"]["read"] = send.silence_max  # httpcore looks it up again for the body
-            self._stream = response
-            self._chunks = response.iter_raw()
-            return Response(200, response.headers, b"")
-        chunks: list[bytes] = []
-        try:
-            for chunk in response.iter_raw():
-                if chunks and time.monotonic() > send.deadline:
-                    raise httpx.ReadTimeout("the answer arrives too slowly")
-                chunks.append(chunk)
-        finally:
-            response.close()
-        self._driver.give_back(send.origin, transport)
-        return Response(response.status_code, response.headers, b"".join(chunks))
+        assert self._stream
+        return _complete(self._stream.receive(self._silence_max))
 
     def close_stream(self) -> None:
         if self._stream:
-            self._stream.close()
+            self._stream.connection.close()
             self._stream = None
 
 
-def _disable_nagle(response: httpx.Response) -> None:
-    """httpcore 0.16 leaves Nagle's algorithm on, so the body of each later request would wait 40 ms for an ACK."""
-    with suppress(OSError):
-        response.extensions["network_stream"].get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+def _complete(io: Io[T]) -> T:
+    result = None
+    try:
+        while True:
+            result = io.send(result)
+    except StopIteration as end:
+        return cast(T, end.value)
+
+
+class _Connection:
+    """See _http.Connection."""
+
+    _socket: socket.socket
+
+    def open(self, host: str, port: int, tls: ssl.SSLContext | None, timeout: float) -> None:
+        self._socket = socket.create_connection((host, port), timeout)
+        self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls:
+            self._socket = tls.wrap_socket(self._socket, server_hostname=host)
+
+    def write(self, data: bytes, timeout: float) -> None:
+        self._set_timeout(timeout)
+        rest = memoryview(data)
+        while rest:  # sendall would time out on a slow link, although it makes progress
+            rest = rest[self._socket.send(rest[:CHUNK_BYTES]):]
+
+    def read(self, timeout: float) -> bytes:
+        self._set_timeout(timeout)
+        return self._socket.recv(CHUNK_BYTES)
+
+    def is_quiet(self) -> bool:
+        return not is_readable(self._socket.fileno())
+
+    def close(self) -> None:
+        if hasattr(self, "_socket"):
+            self._socket.close()
+
+    def _set_timeout(self, timeout: float) -> None:
+        if timeout != self._socket.gettimeout():  # saves a system call
+            self._socket.settimeout(timeout)

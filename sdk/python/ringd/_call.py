@@ -136,7 +136,7 @@ class Call:
         route = os.urandom(8).hex()
         try:
             response: Response = yield Send(
-                member.origin, "GET", "/healthz", {ROUTE: route}, b"", timeout, self._deadline, skips_pool=True
+                member, "GET", "/healthz", {ROUTE: route}, b"", timeout, self._deadline, skips_pool=True
             )
         finally:
             member.probing_until = 0
@@ -168,7 +168,7 @@ class Call:
             headers[ROUTE] = member.route
         try:
             response: Response = yield Send(
-                member.origin, request.method, target, headers, request.body, timeout, self._deadline,
+                member, request.method, target, headers, request.body, timeout, self._deadline,
                 request.silence_max, request.skips_pool, request.delays_cancellation,
             )
         except NoAnswer:

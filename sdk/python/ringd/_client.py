@@ -54,6 +54,7 @@ class BaseClient(Driven[D]):
         if key_file and not cert_file:
             raise ValueError("key_file needs cert_file")
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        tls.set_alpn_protocols(["http/1.1"])
         if ca_file:
             tls.load_verify_locations(ca_file)
         elif any(origin.startswith("https:") for origin in origins):

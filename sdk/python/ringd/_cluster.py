@@ -27,6 +27,13 @@ class Member:
     avoided_until: float = 0
     """It is 0 unless the last attempt got no answer."""
 
+    def __post_init__(self) -> None:
+        url = urlsplit(self.origin)
+        self.has_tls = url.scheme == "https"
+        self.address = url.netloc.encode("idna").decode()
+        self.host = url.hostname or ""
+        self.port = url.port or (443 if self.has_tls else 80)
+
     def answered(self) -> None:
         self.avoided_until = 0
 

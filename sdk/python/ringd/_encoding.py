@@ -79,7 +79,7 @@ def text_field(document: Mapping[str, Any], name: str) -> str:
 
 
 def escape(name: Key) -> str:
-    """Percent-encodes a name. That includes dots, because httpx would remove the path segments "." and ".."."""
+    """Percent-encodes a name. That includes dots, because a proxy may remove the path segments "." and ".."."""
     return quote(to_bytes(name), safe="").replace(".", "%2E")
 
 

@@ -9,16 +9,9 @@ from collections.abc import Callable, Generator, Mapping
 from dataclasses import dataclass
 from typing import Any, Generic, TypeAlias, TypeVar
 
-import httpx
-
-from ._encoding import to_bytes
-from ._errors import NoAnswer
+from ._cluster import Member
 
 T = TypeVar("T")
-
-# Members close a connection after two idle minutes, and many load balancers after one.
-LIMITS = httpx.Limits(max_connections=1, keepalive_expiry=30)
-TIMEOUT_MAX = 2_000_000  # seconds. A socket takes no infinite timeout
 
 
 @dataclass(slots=True)
@@ -35,7 +28,7 @@ class Response:
 class Send:
     """Makes one attempt. Its result is a Response, or the error NoAnswer."""
 
-    origin: str
+    member: Member
     method: str
     target: str
     headers: dict[str, str]
@@ -49,24 +42,6 @@ class Send:
     """Whether it neither waits for one of the pool_size connections, nor makes other requests wait."""
     delays_cancellation: bool = False
     """Whether a cancelled task first waits for the end of the attempt."""
-
-    def to_httpx(self, now: float) -> httpx.Request:
-        timeout = max(min(self.timeout, self.deadline - now, TIMEOUT_MAX), 0.001)
-        extensions = {"timeout": {"connect": timeout, "write": timeout, "read": timeout}}
-        url = self.origin + self.target
-        headers = [(name.encode(), to_bytes(value)) for name, value in self.headers.items()]
-        return httpx.Request(self.method, url, headers=headers, content=self.body, extensions=extensions)
-
-    def failure(self, cause: Exception) -> Exception:
-        """Translates an error of httpx."""
-        if isinstance(cause, httpx.LocalProtocolError):
-            return ValueError(str(cause))
-        error = NoAnswer(f"{self.origin}: {type(cause).__name__} {cause}".strip())
-        error._was_refused = isinstance(cause, (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout))
-        if "CERTIFICATE_VERIFY_FAILED" in str(cause):
-            error.field = "certificate"
-            error._was_refused = True
-        return error
 
 
 class Receive:
