@@ -86,7 +86,7 @@ def running_cluster(size: int, secure: bool = False) -> Iterator[Cluster]:
             flags = ["--tls-dir=tls", "--admin-password-file=password"]
             cluster.login = {"RINGCTL_TLS_CA": "tls/ca.crt", "RINGCTL_USER": "admin", "RINGCTL_PASSWORD": PASSWORD}
         try:
-            role = ["--bootstrap", "--partitions=16"]
+            role = ["--bootstrap", "--partitions=16", f"--replicas={min(size, 3)}"]
             for i in range(size):
                 cluster.members.append(Member(cluster.folder, f"m{i}", flags + role))
                 cluster.members[i].start()

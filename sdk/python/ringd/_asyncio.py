@@ -9,6 +9,7 @@ from typing import Any, cast
 
 from ._http import Answer, Io, Pool, is_readable, no_answer, wait_max
 from ._steps import Effect, Emit, Invoke, Items, Response, Send, Sleep, Steps, T
+from ._tls import TlsFiles
 
 UNREAD_BYTES_MAX = 1 << 18  # of a stream whose loop is busy
 NEXT_ADDRESS_AFTER = 0.25  # seconds after which a connection also tries the host's next IP address
@@ -17,7 +18,7 @@ NEXT_ADDRESS_AFTER = 0.25  # seconds after which a connection also tries the hos
 class _LoopPool(Pool):
     """The connections of one event loop, and the limit on those in use."""
 
-    def __init__(self, tls: ssl.SSLContext, size: int) -> None:
+    def __init__(self, tls: TlsFiles, size: int) -> None:
         super().__init__(_Connection, tls, size)
         self.loop = asyncio.get_running_loop()
         self.slots: defaultdict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(size))  # by origin
@@ -26,7 +27,7 @@ class _LoopPool(Pool):
 class Async:
     """Runs operations in the caller's task."""
 
-    def __init__(self, tls: ssl.SSLContext, pool_size: int) -> None:
+    def __init__(self, tls: TlsFiles, pool_size: int) -> None:
         self._tls = tls
         self._pool_size = pool_size
         self._pool: _LoopPool | None = None

@@ -10,6 +10,7 @@ from typing import Any, cast
 
 from ._http import Answer, Io, Pool, is_readable
 from ._steps import Effect, Emit, Invoke, Items, Send, Sleep, Steps, T
+from ._tls import TlsFiles
 
 CHUNK_BYTES = 1 << 16
 
@@ -17,7 +18,7 @@ CHUNK_BYTES = 1 << 16
 class Blocking:
     """Runs operations in the caller's thread."""
 
-    def __init__(self, tls: ssl.SSLContext, pool_size: int) -> None:
+    def __init__(self, tls: TlsFiles, pool_size: int) -> None:
         self._tls = tls
         self._pool_size = pool_size
         self._pools: dict[int, Pool] = {}  # by process

@@ -1,10 +1,8 @@
 """The two clients."""
 
 import math
-import os
-import ssl
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from typing import Any, Self, TypeAlias, cast, overload
+from typing import Any, Self, cast, overload
 
 from ._arguments import OMITTED, checked
 from ._asyncio import Async
@@ -20,13 +18,12 @@ from ._methods import D, Driven, awaited, iteration, operation
 from ._scope import Quorums, Scope
 from ._steps import Items, Steps, T
 from ._streams import TopicEvent, follow_topic
+from ._tls import File, TlsFiles
 from ._transaction import AsyncTransaction, Transaction, transact
-
-File: TypeAlias = str | os.PathLike[str]
 
 
 class BaseClient(Driven[D]):
-    _driver_class: Callable[[ssl.SSLContext, int], D]
+    _driver_class: Callable[[TlsFiles, int], D]
     _bucket_class: Callable[[D, Scope[Any]], BaseBucket[D, Any]]
 
     @checked
@@ -39,7 +36,7 @@ class BaseClient(Driven[D]):
 
         addresses: the HTTP ports of some members, as a list or with commas. A login or a file implies TLS.
         ca_file: the CA that has signed the members' certificates, in place of the system's CAs.
-        cert_file, key_file: a client certificate, in place of user and password.
+        cert_file, key_file: a client certificate, in place of user and password. Each new connection reads changed files.
         timeout: the seconds that a call may take, with all its retries.
         attempt_timeout: the seconds after which a call turns from a silent member to the next.
         pool_size: how many connections to each member stay open. AsyncClient also makes further requests wait.
@@ -53,16 +50,8 @@ class BaseClient(Driven[D]):
             raise ValueError("give both user and password, or neither")
         if key_file and not cert_file:
             raise ValueError("key_file needs cert_file")
-        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        tls.set_alpn_protocols(["http/1.1"])
-        if ca_file:
-            tls.load_verify_locations(ca_file)
-        elif any(origin.startswith("https:") for origin in origins):
-            tls.load_default_certs()
-        if cert_file:
-            tls.load_cert_chain(cert_file, key_file)
         self._cluster = Cluster(origins, timeout, attempt_timeout)
-        self._driver = self._driver_class(tls, pool_size)
+        self._driver = self._driver_class(TlsFiles(ca_file, cert_file, key_file), pool_size)
         self._user = user
         if user and password is not None:
             self.set_password(password)

@@ -20,6 +20,7 @@ from ._cluster import Member
 from ._encoding import to_bytes, to_text
 from ._errors import NoAnswer
 from ._steps import Response, Send, T
+from ._tls import TlsFiles
 
 Io: TypeAlias = Generator[Any, Any, T]
 
@@ -113,7 +114,7 @@ class Pool:
     Threads share only deques, whose appends and pops are atomic. So there is no lock that a fork could leave locked.
     """
 
-    def __init__(self, new_connection: Callable[[], Connection], tls: ssl.SSLContext, size: int) -> None:
+    def __init__(self, new_connection: Callable[[], Connection], tls: TlsFiles, size: int) -> None:
         self._new_connection = new_connection
         self._tls = tls
         self._size = size
@@ -160,7 +161,7 @@ class Pool:
         member = send.member
         connection = self._new_connection()
         try:
-            yield connection.open(member.host, member.port, self._tls if member.has_tls else None, wait_max(send))
+            yield connection.open(member.host, member.port, self._tls.context() if member.has_tls else None, wait_max(send))
         except BaseException as error:
             connection.close()
             if isinstance(error, OSError):

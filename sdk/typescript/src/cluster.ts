@@ -1,16 +1,15 @@
 // What all calls of a client share.
-import { readFileSync } from 'node:fs';
-import { createSecureContext } from 'node:tls';
 import { toBase64 } from './encoding.js';
 import { Member } from './member.js';
 import { SeriesPool } from './series.js';
+import { TlsFiles } from './tls.js';
 
 const DEFAULT_PORT = 7602;
 // The budget for retries after "overloaded" allows a burst of them, and then one for every ten successes.
 const BUDGET_MAX = 100;
 const BUDGET_PER_SUCCESS = 0.1;
 
-/** A login or a file implies TLS. */
+/** A login or a file implies TLS. Each new connection reads changed files. */
 export interface ClientOptions {
   user?: string;
   password?: string;
@@ -53,8 +52,7 @@ export class Cluster {
     if ((user === undefined) !== (password === undefined)) throw new TypeError('give both user and password, or neither');
     if (keyFile && !certFile) throw new TypeError('keyFile needs certFile');
     const needsTls = Boolean(user || caFile || certFile);
-    const [ca, cert, key] = [caFile, certFile, keyFile ?? certFile].map((file) => (file ? readFileSync(file) : undefined));
-    const tls = needsTls ? createSecureContext({ ca, cert, key }) : undefined;
+    const tls = new TlsFiles(caFile, certFile, keyFile);
     this.members = addresses.map((address) => new Member(urlOf(address.trim(), needsTls), tls, poolSize));
     this.#user = user;
     if (user && password !== undefined) this.setPassword(password);

@@ -1,9 +1,11 @@
 // The connections to one member. They use node:http, because fetch takes no CA, and rewrites the keys "." and "..".
+import { once } from 'node:events';
 import * as http from 'node:http';
-import * as https from 'node:https';
-import type { SecureContext, TLSSocket } from 'node:tls';
+import * as net from 'node:net';
+import * as tls from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import { NoAnswer } from './errors.js';
+import type { TlsFiles } from './tls.js';
 
 /** For how long a member that did not answer gets no requests. */
 export const AVOID_FOR_MS = 5000;
@@ -31,6 +33,17 @@ export interface Response {
   stream: http.IncomingMessage;
 }
 
+interface RequestOptions extends http.RequestOptions {
+  /** Opens a connection, if none is idle. Nothing of the request is sent before. */
+  connect(): Promise<net.Socket>;
+}
+
+class Agent extends http.Agent {
+  override createConnection({ connect }: RequestOptions, done?: (error: Error | null, socket: net.Socket) => void): undefined {
+    connect().then((socket) => done?.(null, socket), done as (error: Error) => void);
+  }
+}
+
 export class Member {
   /** The route of the last probe that was answered. A load balancer sends all requests of a route to one member. */
   route = '';
@@ -40,18 +53,17 @@ export class Member {
   /** It is 0 unless the last attempt got no answer. */
   avoidedUntil = 0;
   readonly #url: URL;
-  readonly #address: http.RequestOptions;
-  readonly #protocol: typeof http | typeof https;
-  readonly #pool: http.Agent;
-  /** For streams, and for requests that skip the pool. */
-  readonly #unlimited: http.Agent;
+  readonly #tlsFiles: TlsFiles;
+  readonly #agent = new Agent({ keepAlive: true, timeout: IDLE_MAX_MS });
+  /** The agent can't limit the connections, because it does not count those that are being opened. */
+  #freeSlots: number;
+  /** Each function gives a slot to a request that waits, or returns false if that has given up. */
+  readonly #waiting: (() => boolean)[] = [];
 
-  constructor(url: URL, secureContext: SecureContext | undefined, poolSize: number) {
+  constructor(url: URL, tlsFiles: TlsFiles, poolSize: number) {
     this.#url = url;
-    this.#address = urlToHttpOptions(url);
-    this.#protocol = url.protocol === 'https:' ? https : http;
-    this.#pool = new this.#protocol.Agent({ secureContext, keepAlive: true, maxSockets: poolSize, timeout: IDLE_MAX_MS });
-    this.#unlimited = new this.#protocol.Agent({ secureContext, keepAlive: true, timeout: IDLE_MAX_MS });
+    this.#tlsFiles = tlsFiles;
+    this.#freeSlots = poolSize;
   }
 
   avoid(): void {
@@ -59,22 +71,68 @@ export class Member {
   }
 
   /** Makes one attempt, and throws NoAnswer if that fails. The timeout starts anew after a wait for the pool. */
-  send({ method, target, headers, body, timeoutMs, isStream, skipsPool, signal }: Attempt, deadline: number): Promise<Response> {
+  async send(attempt: Attempt, deadline: number): Promise<Response> {
+    if (attempt.isStream || attempt.skipsPool) return this.#exchange(attempt, deadline);
+    if (this.#freeSlots > 0) this.#freeSlots--;
+    else await this.#awaitSlot(attempt, deadline);
+    try {
+      return await this.#exchange(attempt, deadline);
+    } finally {
+      this.#releaseSlot();
+    }
+  }
+
+  close(): void {
+    this.#agent.destroy();
+  }
+
+  #awaitSlot(attempt: Attempt, deadline: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      const { hostname, port } = this.#address;
-      const agent = isStream || skipsPool ? this.#unlimited : this.#pool;
-      const request = this.#protocol.request({ hostname, port, agent, method, path: target, headers, signal });
+      let isWaiting = true;
+      const timer = startTimer(attempt, deadline, () => {
+        isWaiting = false;
+        this.avoid();
+        reject(new NoAnswer(this.#url.origin, new Error('all connections are in use (poolSize)'), false));
+      });
+      this.#waiting.push(() => {
+        clearTimeout(timer);
+        resolve();
+        return isWaiting;
+      });
+    });
+  }
+
+  #releaseSlot(): void {
+    while (this.#waiting.length > 0) {
+      if (this.#waiting.shift()?.()) return;
+    }
+    this.#freeSlots++;
+  }
+
+  #exchange(attempt: Attempt, deadline: number): Promise<Response> {
+    const { method, target, body, isStream, signal } = attempt;
+    return new Promise((resolve, reject) => {
+      let opened: net.Socket | undefined;
       let wasSent = false;
       let hasEnded = false;
+      const connect = async () => {
+        opened = this.#dial();
+        await once(opened, opened instanceof tls.TLSSocket ? 'secureConnect' : 'connect', { signal });
+        return opened;
+      };
+      const headers = { Host: this.#url.host, ...attempt.headers };
+      const options: RequestOptions = { agent: this.#agent, connect, method, path: target, headers, signal };
+      const request = http.request(options);
 
       const fail = (cause: Error) => {
         if (hasEnded) return;
         hasEnded = true;
         clearTimeout(timer);
         if (!signal?.aborted) this.avoid();
-        const field = (request.socket as TLSSocket | null)?.authorizationError ? 'certificate' : '';
+        const field = opened instanceof tls.TLSSocket && opened.authorizationError ? 'certificate' : '';
         reject(Object.assign(new NoAnswer(this.#url.origin, cause, wasSent), { field }));
         request.destroy();
+        opened?.destroy();
       };
       const succeed = (stream: http.IncomingMessage, chunks: Buffer[]) => {
         hasEnded = true;
@@ -87,26 +145,11 @@ export class Member {
           stream,
         });
       };
-      const startTimer = () => {
-        const ms = Math.min(timeoutMs, deadline - performance.now(), TIMER_MAX_MS);
-        return setTimeout(() => fail(new Error('no answer in time')), Math.max(ms, 1));
-      };
-      let timer = startTimer();
+      const timer = startTimer(attempt, deadline, () => fail(new Error('no answer in time')));
 
-      const markSent = () => {
+      request.on('socket', () => {
         wasSent = true;
-      };
-      if (request.reusedSocket) {
-        markSent();
-      } else {
-        request.on('socket', (socket) => {
-          if (hasEnded) return;
-          clearTimeout(timer);
-          timer = startTimer();
-          if (socket.connecting) socket.once(this.#protocol === https ? 'secureConnect' : 'connect', markSent);
-          else markSent();
-        });
-      }
+      });
       request.on('error', fail);
       request.on('response', (stream) => {
         const chunks: Buffer[] = [];
@@ -119,8 +162,19 @@ export class Member {
     });
   }
 
-  close(): void {
-    this.#pool.destroy();
-    this.#unlimited.destroy();
+  #dial(): net.Socket {
+    const host = urlToHttpOptions(this.#url).hostname ?? '';
+    const hasTls = this.#url.protocol === 'https:';
+    const address = { host, port: Number(this.#url.port) || (hasTls ? 443 : 80) };
+    if (!hasTls) return net.connect(address).setNoDelay();
+    const servername = net.isIP(host) ? undefined : host;
+    return tls
+      .connect({ ...address, servername, secureContext: this.#tlsFiles.context(), ALPNProtocols: ['http/1.1'] })
+      .setNoDelay();
   }
+}
+
+function startTimer({ timeoutMs }: Attempt, deadline: number, expire: () => void): NodeJS.Timeout {
+  const ms = Math.min(timeoutMs, deadline - performance.now(), TIMER_MAX_MS);
+  return setTimeout(expire, Math.max(ms, 1));
 }
