@@ -1,5 +1,6 @@
-"""Real members on free ports of 127.0.0.1. "make client-test RUN=build" builds the programs."""
+"""Real members on free loopback ports. "make client-test RUN=build" builds the programs."""
 
+import itertools
 import json
 import subprocess
 import tempfile
@@ -28,18 +29,18 @@ def until(attempt: Callable[[], T], *tolerated: type[Exception]) -> T:
 
 
 class Member:
-    def __init__(self, folder: Path, name: str, flags: list[str]) -> None:
+    def __init__(self, folder: Path, name: str, flags: list[str], host: str) -> None:
         self._folder = folder
-        self._name = name
+        self.name = name
         self._flags = [f"--name={name}", f"--data-dir={name}", "--memory=512MiB", *flags]
-        self.ports = {"grpc": "127.0.0.1:0"}
+        self.ports = {"grpc": f"{host}:0"}
 
     def start(self) -> None:
         """Starts the member, at the ports that it had before."""
-        endpoints = self._folder / self._name / "endpoints.json"
+        endpoints = self._folder / self.name / "endpoints.json"
         flag_of = {"grpc": "listen", "http": "http", "gossip": "gossip"}
         ports = [f"--{flag_of[kind]}={address}" for kind, address in self.ports.items() if kind in flag_of]
-        with (self._folder / f"{self._name}.log").open("a") as log:
+        with (self._folder / f"{self.name}.log").open("a") as log:
             command = [str(ROOT / ".testbin/sdk-member"), *self._flags, *ports]
             env: dict[str, str] = {}  # ringd would take flags from it
             self.process = subprocess.Popen(command, cwd=self._folder, env=env, stdout=log, stderr=log)
@@ -55,6 +56,8 @@ class Cluster:
         self.folder = folder
         self.members: list[Member] = []
         self.login: dict[str, str] = {}
+        self.flags: list[str] = []  # of every member
+        self._numbers = itertools.count()
 
     @property
     def addresses(self) -> list[str]:
@@ -67,6 +70,24 @@ class Cluster:
             raise RuntimeError(done.stderr)
         return done.stdout
 
+    def add_member(self, *flags: str, host: str = "127.0.0.1") -> Member:
+        """Starts a member, which joins the others if there are any. It owns nothing until a commit."""
+        seeds = [f"--join={member.ports['grpc']}" for member in self.members[:1]]
+        member = Member(self.folder, f"m{next(self._numbers)}", [*self.flags, *seeds, *flags], host)
+        self.members.append(member)
+        member.start()
+        self.login.setdefault("RINGCTL_ADDR", member.ports["grpc"])
+        until(lambda: f'"{member.name}"' in self.ringctl("members", "-o", "json"), RuntimeError)
+        return member
+
+    def replace(self, old: Member, new: Member) -> None:
+        """Returns once the old member has left and ended."""
+        until(lambda: self.ringctl("replace", old.name, new.name), RuntimeError)
+        until(lambda: self.ringctl("commit", "--yes"), RuntimeError)
+        until(lambda: old.process.poll() is not None)
+        self.members.remove(old)
+        self.login["RINGCTL_ADDR"] = self.members[0].ports["grpc"]
+
     def wait_until_healthy(self) -> None:
         for member in self.members:
             until(lambda: self.ringctl("status", "--wait=10s", f"--addr={member.ports['grpc']}"), RuntimeError)
@@ -77,22 +98,17 @@ def running_cluster(size: int, secure: bool = False) -> Iterator[Cluster]:
     """A secure cluster has TLS with tls/ca.crt, and accounts. The file "password" has PASSWORD."""
     with tempfile.TemporaryDirectory(prefix="ringd-sdk-") as folder:
         cluster = Cluster(Path(folder))
-        flags = []
         if secure:
             cluster.ringctl("cert", "ca")
-            cluster.ringctl("cert", "member", "m*", "127.0.0.1", "--out=tls")
+            cluster.ringctl("cert", "member", "m*", "127.0.0.1", "localhost", "--out=tls")
             (cluster.folder / "password").touch(0o600)
             (cluster.folder / "password").write_text(PASSWORD)
-            flags = ["--tls-dir=tls", "--admin-password-file=password"]
+            cluster.flags = ["--tls-dir=tls", "--admin-password-file=password"]
             cluster.login = {"RINGCTL_TLS_CA": "tls/ca.crt", "RINGCTL_USER": "admin", "RINGCTL_PASSWORD": PASSWORD}
         try:
-            role = ["--bootstrap", "--partitions=16", f"--replicas={min(size, 3)}"]
-            for i in range(size):
-                cluster.members.append(Member(cluster.folder, f"m{i}", flags + role))
-                cluster.members[i].start()
-                seed = cluster.login.setdefault("RINGCTL_ADDR", cluster.members[0].ports["grpc"])
-                role = [f"--join={seed}"]
-                until(lambda: f'"m{i}"' in cluster.ringctl("members", "-o", "json"), RuntimeError)
+            cluster.add_member("--bootstrap", "--partitions=16", f"--replicas={min(size, 3)}")
+            for _ in range(1, size):
+                cluster.add_member()
             until(lambda: cluster.ringctl("commit", "--yes"), RuntimeError)
             cluster.wait_until_healthy()
             yield cluster

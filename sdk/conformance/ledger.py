@@ -1,4 +1,4 @@
-"""Runs an application through each library, with default options, while members are killed and paused.
+"""Runs an application through each library, with default options, while members are killed, paused and replaced.
 
 The ledger has the outcome that each operation reported. Afterwards, the cluster has to show an acknowledged operation
 once, a refused one never, and one with an unknown outcome at most once.
@@ -182,6 +182,13 @@ def disturb(cluster: Cluster, seconds: float) -> None:
     print("faults:", dict(done))
 
 
+def replace_all_hosts(cluster: Cluster) -> None:
+    for old in list(cluster.members):
+        cluster.wait_until_healthy()
+        cluster.replace(old, cluster.add_member())
+    print("all hosts are replaced")
+
+
 def lose_some_answers(exchange: Exchange) -> None:
     losses = [lose_answer, *map(replace_answer, (502, 503, 504))]
     fate = random.choice(losses) if random.random() < LOSS else forward
@@ -220,6 +227,8 @@ def run(proxy: str, seconds: float, pause: float, naive: bool) -> set[str]:
         working = [threads.submit(workload.work, stop, pause) for workload in WORKERS * workloads]
         try:
             disturb(cluster, seconds)
+            if proxy == "none":  # a proxy would need the new addresses
+                replace_all_hosts(cluster)
         finally:
             stop.set()
         for worker in working:

@@ -109,11 +109,13 @@ class Network:
             relay.server_close()
 
     def _handle(self, exchange: Exchange) -> None:
-        self.exchanges.append(exchange)
+        is_of_call = not exchange.head.startswith("GET /v1/status ")  # a client sends that in the background, at any time
+        if is_of_call:
+            self.exchanges.append(exchange)
         pattern, fates = self._plan
         if exchange.member in self.frozen:
             freeze(exchange)
-        elif re.match(pattern, exchange.head):
+        elif is_of_call and re.match(pattern, exchange.head):
             next(fates, forward)(exchange)
         else:
             forward(exchange)

@@ -1,6 +1,7 @@
 """Runs the conformance cases with each library, and tests what only one of them has."""
 
 import asyncio
+import gc
 import inspect
 import json
 import os
@@ -9,6 +10,7 @@ import statistics
 import threading
 import unittest
 import uuid
+import warnings
 from collections.abc import Callable
 from datetime import datetime, timezone
 from decimal import Decimal
@@ -107,6 +109,18 @@ class Python(suite.Conformance):
             pass
 
         self.assertRaisesRegex(TypeError, "AsyncClient", self.db.transaction, work)
+
+    def test_client_that_is_closed_or_forgotten_leaves_no_thread(self) -> None:
+        before = set(threading.enumerate())
+        closed, forgotten = (ringd.Client(self.cluster.addresses, timeout=WITHIN) for _ in range(2))
+        closed.ping()
+        forgotten.ping()
+        threads = [thread for thread in set(threading.enumerate()) - before if thread.name == "ringd"]
+        self.assertEqual(len(threads), 2)
+        closed.close()
+        del forgotten
+        with warnings.catch_warnings(action="ignore", category=ResourceWarning):
+            until(lambda: gc.collect() >= 0 and not any(thread.is_alive() for thread in threads))
 
     def test_both_sides_of_a_fork_get_their_own_answers(self) -> None:
         with ringd.Client(self.cluster.addresses[0], timeout=WITHIN) as db:

@@ -23,7 +23,7 @@ client-test.build = $(BUILD) && $(BUILD_TYPESCRIPT) && $(GO) build -o .testbin/s
 #: the libraries for Python and TypeScript, and their packages (PYTHON, ARGS="-k NAME")
 client-test.sdk = $(client-test.build) && (cd sdk/typescript && npm run lint) && \
 	$(SDK_PYTHON) -m unittest discover -s sdk/conformance -t sdk $(ARGS)
-#: the libraries against a ledger for five minutes, directly and behind proxies, while members are killed and paused (ARGS=--naive must fail)
+#: the libraries against a ledger for five minutes, directly and behind proxies, while members are killed, paused and replaced (ARGS=--naive must fail)
 client-test.ledger = $(client-test.build) && $(SDK_PYTHON) -m conformance.ledger $(ARGS)
 #: the examples of docs/languages.md, examples/shop and examples/node; needs python3-httptools, python3-pytest and nginx
 client-test.examples = $(BUILD) && $(BUILD_TYPESCRIPT) && \

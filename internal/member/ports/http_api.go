@@ -59,6 +59,9 @@ func (s *Servers) ready(r *http.Request) (string, error) {
 func (s *Servers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !httpfront.Claims(r.URL.Path):
+		if r.URL.Path == "/healthz" {
+			s.nameCluster(w, r)
+		}
 		s.otherPaths.ServeHTTP(w, r)
 	case s.config.HTTPAPIOff:
 		httpfront.Off(w, r)
@@ -67,6 +70,15 @@ func (s *Servers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Connection", "close")
 		}
 		s.httpAPI.ServeHTTP(w, r)
+	}
+}
+
+// nameCluster sets the header Ringd-Cluster, unless the HTTP API would refuse the caller. With it, a
+// client checks where a new connection leads before it sends its login.
+func (s *Servers) nameCluster(w http.ResponseWriter, r *http.Request) {
+	clusterState := s.config.Node.State()
+	if clusterState != nil && !s.config.HTTPAPIOff && s.access.checkOrigin(r) == nil {
+		w.Header().Set("Ringd-Cluster", clusterState.ClusterID)
 	}
 }
 

@@ -4,7 +4,7 @@ import asyncio
 import inspect
 import ssl
 from collections import defaultdict
-from collections.abc import AsyncGenerator, Callable, Coroutine, Generator
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Mapping
 from typing import Any, cast
 
 from ._http import Answer, Io, Pool, is_readable, no_answer, wait_max
@@ -16,21 +16,23 @@ NEXT_ADDRESS_AFTER = 0.25  # seconds after which a connection also tries the hos
 
 
 class _LoopPool(Pool):
-    """The connections of one event loop, and the limit on those in use."""
+    """The connections of one event loop, the limit on those in use, and the background task."""
 
-    def __init__(self, tls: TlsFiles, size: int) -> None:
+    def __init__(self, tls: TlsFiles, size: int, background: asyncio.Task[None]) -> None:
         super().__init__(_Connection, tls, size)
-        self.loop = asyncio.get_running_loop()
+        self.background = background
         self.slots: defaultdict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(size))  # by origin
 
 
 class Async:
     """Runs operations in the caller's task."""
 
-    def __init__(self, tls: TlsFiles, pool_size: int) -> None:
+    def __init__(self, tls: TlsFiles, pool_size: int, background: Callable[[], Steps[None]]) -> None:
+        """The background steps run in each event loop that uses the client."""
         self._tls = tls
         self._pool_size = pool_size
-        self._pool: _LoopPool | None = None
+        self._background = background
+        self._pools: dict[asyncio.AbstractEventLoop, _LoopPool] = {}
         self._closed = False
 
     async def run(self, steps: Steps[T]) -> T:
@@ -51,15 +53,19 @@ class Async:
     def pool(self) -> _LoopPool:
         if self._closed:
             raise RuntimeError("the client is closed")
-        if not self._pool or self._pool.loop is not asyncio.get_running_loop():  # as after a fork, or in a second asyncio.run
-            self._pool = _LoopPool(self._tls, self._pool_size)
-        return self._pool
+        loop = asyncio.get_running_loop()
+        pool = self._pools.get(loop)
+        if not pool:  # also after a fork, or in a second asyncio.run
+            pool = _LoopPool(self._tls, self._pool_size, loop.create_task(self.run(self._background())))
+            self._pools = {other: kept for other, kept in self._pools.items() if not other.is_closed()} | {loop: pool}
+        return pool
 
     async def close(self) -> None:
         self._closed = True
-        if self._pool and self._pool.loop is asyncio.get_running_loop():
-            self._pool.close()
-            await asyncio.sleep(0)  # the loop closes the sockets in its next turn
+        if pool := self._pools.get(asyncio.get_running_loop()):
+            pool.background.cancel()
+            pool.close()
+            await asyncio.wait([pool.background])  # the loop also closes the sockets meanwhile
 
 
 class _Run:
@@ -169,6 +175,11 @@ class _Connection(asyncio.Protocol):
         options: dict[str, Any] = {"happy_eyeballs_delay": NEXT_ADDRESS_AFTER} if is_standard else {}
         async with asyncio.timeout(timeout):
             self._transport, _ = await self._loop.create_connection(lambda: self, host, port, ssl=tls, **options)
+
+    def peer(self) -> tuple[Any, Mapping[str, Any]]:
+        if self._transport.is_closing() or not (address := self._transport.get_extra_info("peername")):
+            raise ConnectionError("the connection has ended at once")
+        return address, self._transport.get_extra_info("peercert") or {}
 
     async def write(self, data: bytes, timeout: float) -> None:
         if self._transport.is_closing():

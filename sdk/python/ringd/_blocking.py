@@ -5,7 +5,8 @@ import os
 import socket
 import ssl
 import threading
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Mapping
+from contextlib import suppress
 from typing import Any, cast
 
 from ._http import Answer, Io, Pool, is_readable
@@ -18,10 +19,14 @@ CHUNK_BYTES = 1 << 16
 class Blocking:
     """Runs operations in the caller's thread."""
 
-    def __init__(self, tls: TlsFiles, pool_size: int) -> None:
+    def __init__(self, tls: TlsFiles, pool_size: int, background: Callable[[], Steps[None]]) -> None:
+        """The background steps run in each process that uses the client."""
         self._tls = tls
         self._pool_size = pool_size
-        self._pools: dict[int, Pool] = {}  # by process
+        self._background = background
+        # Both by process.
+        self._pools: dict[int, Pool] = {}
+        self._stops: dict[int, Callable[[], object]] = {}
         self._closed = False
 
     def run(self, steps: Steps[T], stop: threading.Event | None = None) -> T:
@@ -45,10 +50,17 @@ class Blocking:
         if self._closed:
             raise RuntimeError("the client is closed")
         process = os.getpid()
-        return self._pools.get(process) or self._pools.setdefault(process, Pool(_Connection, self._tls, self._pool_size))
+        if process not in self._pools:
+            pool = Pool(_Connection, self._tls, self._pool_size)
+            if self._pools.setdefault(process, pool) is pool:
+                with suppress(RuntimeError):  # no thread starts while the interpreter exits
+                    self._stops[process] = self.spawn(self._background())
+        return self._pools[process]
 
     def close(self) -> None:
         self._closed = True
+        if stop := self._stops.get(os.getpid()):
+            stop()
         for pool in list(self._pools.values()):
             pool.close()
 
@@ -121,6 +133,10 @@ class _Connection:
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if tls:
             self._socket = tls.wrap_socket(self._socket, server_hostname=host)
+
+    def peer(self) -> tuple[Any, Mapping[str, Any]]:
+        certificate = self._socket.getpeercert() if isinstance(self._socket, ssl.SSLSocket) else None
+        return self._socket.getpeername(), certificate or {}
 
     def write(self, data: bytes, timeout: float) -> None:
         self._set_timeout(timeout)

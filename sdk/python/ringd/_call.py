@@ -84,7 +84,7 @@ class Call:
                 has_timed_out = True
                 timeout *= 2  # the request may be slow at every member
             is_lasting = failure.field == "certificate" or failure.status == 500
-            if is_lasting and len(tried) == len(self.cluster.members):
+            if is_lasting and len(tried) >= len(self.cluster.members):
                 break
             if failure.status == 429 and not self.cluster.spend_retry():
                 break

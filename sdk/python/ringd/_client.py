@@ -1,7 +1,9 @@
 """The two clients."""
 
 import math
+import weakref
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from functools import partial
 from typing import Any, Self, cast, overload
 
 from ._arguments import OMITTED, checked
@@ -12,6 +14,7 @@ from ._bucket import AsyncBucket, BaseBucket, Bucket
 from ._bucket_types import TypeOption, declare_type, update_type, wait_for_index
 from ._call import Call, Request
 from ._cluster import Cluster, origin_of
+from ._discovery import watch
 from ._encoding import JSON, Codec, Key, V, duration, escape, to_base64, to_bytes
 from ._json import to_json
 from ._methods import D, Driven, awaited, iteration, operation
@@ -23,7 +26,7 @@ from ._transaction import AsyncTransaction, Transaction, transact
 
 
 class BaseClient(Driven[D]):
-    _driver_class: Callable[[TlsFiles, int], D]
+    _driver_class: Callable[[TlsFiles, int, Callable[[], Steps[None]]], D]
     _bucket_class: Callable[[D, Scope[Any]], BaseBucket[D, Any]]
 
     @checked
@@ -34,8 +37,8 @@ class BaseClient(Driven[D]):
     ) -> None:
         """Creates a client, which connects when it is first used.
 
-        addresses: the HTTP ports of some members, as a list or with commas. A login or a file implies TLS.
-        ca_file: the CA that has signed the members' certificates, in place of the system's CAs.
+        addresses: the HTTP ports of some members, as a list or with commas. The client learns the others.
+        ca_file: the CA that has signed the members' certificates, in place of the system's CAs. It implies TLS, as a login does.
         cert_file, key_file: a client certificate, in place of user and password. Each new connection reads changed files.
         timeout: the seconds that a call may take, with all its retries.
         attempt_timeout: the seconds after which a call turns from a silent member to the next.
@@ -51,7 +54,8 @@ class BaseClient(Driven[D]):
         if key_file and not cert_file:
             raise ValueError("key_file needs cert_file")
         self._cluster = Cluster(origins, timeout, attempt_timeout)
-        self._driver = self._driver_class(TlsFiles(ca_file, cert_file, key_file), pool_size)
+        tls = TlsFiles(ca_file, cert_file, key_file)
+        self._driver = self._driver_class(tls, pool_size, partial(watch, weakref.ref(self._cluster)))
         self._user = user
         if user and password is not None:
             self.set_password(password)

@@ -3,6 +3,7 @@
 import math
 import random
 import time
+from collections.abc import Container
 from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlsplit
@@ -19,6 +20,16 @@ BUDGET_PER_SUCCESS = 0.1
 @dataclass(eq=False)
 class Member:
     origin: str
+    name: str = ""
+    """It is set only for an address that the client has learned. The certificate then has to have it, and not the host."""
+    cluster_id: str = ""
+    """If it is set, each new connection has to show that it leads to this cluster."""
+    peer: str = ""
+    """The IP address and port of the last connection."""
+    is_foreign: bool = False
+    """Whether the last connection has led to something other than the cluster."""
+    vacated: str = ""
+    """For a given address whose member has left: the address that this member has advertised."""
     route: str = ""
     """The route of the last probe that was answered. A load balancer sends all requests of a route to one member."""
     probed_at: float = -math.inf
@@ -34,6 +45,16 @@ class Member:
         self.host = url.hostname or ""
         self.port = url.port or (443 if self.has_tls else 80)
 
+    def address_among(self, advertised: Container[str]) -> str:
+        """Returns the advertised address that this one is or leads to, if there is one."""
+        return next((address for address in (self.address, self.peer) if address in advertised), "")
+
+    def may_be(self, cluster_id: str | None) -> bool:
+        """Reports whether a connection on which that cluster was named is fit for requests. Members of 0.8 name none."""
+        if cluster_id is None:
+            return not self.name and self.vacated not in (self.address, self.peer)
+        return cluster_id == self.cluster_id
+
     def answered(self) -> None:
         self.avoided_until = 0
 
@@ -43,7 +64,10 @@ class Member:
 
 class Cluster:
     def __init__(self, origins: list[str], timeout: float, attempt_timeout: float) -> None:
-        self.members = [Member(origin) for origin in origins]
+        self.id = ""  # until the client follows the cluster
+        self.given = [Member(origin) for origin in origins]
+        self.learned: dict[str, Member] = {}  # all that the cluster lists, by their advertised addresses
+        self.members = self.given  # those that take turns
         self.headers: dict[str, str] = {}
         self.series = SeriesPool()
         self.timeout = timeout
@@ -55,10 +79,31 @@ class Cluster:
     def pick(self, tried: set[Member]) -> Member:
         """Returns the members in turn. It prefers those that are not avoided, and then those that were not tried."""
         now = time.monotonic()
-        usable = [member for member in self.members if member.avoided_until <= now] or self.members
+        usable = [member for member in self.members if member.avoided_until <= now]
+        if len(usable) < len(self.members) and self._is_replaced():
+            self._start_over()
+        usable = usable or [member for member in self.given if member.avoided_until <= now] or self.members
         best = [member for member in usable if member not in tried] or usable
         self._turn += 1
         return best[self._turn % len(best)]
+
+    def set_id(self, cluster_id: str) -> None:
+        self.id = cluster_id
+        for member in self.given:
+            member.cluster_id = cluster_id
+
+    def _is_replaced(self) -> bool:
+        """Reports whether a new cluster has all addresses of the old one, as in tests. One with TLS must not get the login."""
+        return all(m.is_foreign and not m.has_tls for m in self.members) and any(m in self.given for m in self.members)
+
+    def _start_over(self) -> None:
+        self.set_id("")
+        self.learned = {}
+        self.members = self.given
+        self.types.clear()
+        for member in self.given:
+            member.is_foreign = False
+            member.vacated = ""
 
     def earn_retry(self) -> None:
         self._budget = min(self._budget + BUDGET_PER_SUCCESS, BUDGET_MAX)

@@ -10,7 +10,7 @@ import select
 import ssl
 import time
 from collections import defaultdict, deque
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Mapping
 from contextlib import suppress
 from typing import Any, Protocol, TypeAlias
 
@@ -20,7 +20,7 @@ from ._cluster import Member
 from ._encoding import to_bytes, to_text
 from ._errors import NoAnswer
 from ._steps import Response, Send, T
-from ._tls import TlsFiles
+from ._tls import TlsFiles, names_member
 
 Io: TypeAlias = Generator[Any, Any, T]
 
@@ -33,6 +33,9 @@ class Connection(Protocol):
     """A driver's socket. Its methods raise OSError, which includes TimeoutError."""
 
     def open(self, host: str, port: int, tls: ssl.SSLContext | None, timeout: float) -> object: ...
+
+    def peer(self) -> tuple[Any, Mapping[str, Any]]:
+        """Returns the other side's socket address, and its certificate, which is empty without TLS."""
 
     def write(self, data: bytes, timeout: float) -> object: ...
 
@@ -159,9 +162,12 @@ class Pool:
     def _connect(self, send: Send) -> Io[Connection]:
         self._close_expired(time.monotonic())
         member = send.member
+        member.is_foreign = False
         connection = self._new_connection()
         try:
-            yield connection.open(member.host, member.port, self._tls.context() if member.has_tls else None, wait_max(send))
+            tls = self._tls.context(checks_host=not member.name) if member.has_tls else None
+            yield connection.open(member.host, member.port, tls, wait_max(send))
+            yield from _identify(connection, send)
         except BaseException as error:
             connection.close()
             if isinstance(error, OSError):
@@ -209,6 +215,24 @@ def _encode(send: Send) -> bytes:
     if send.body or send.method in ("POST", "PUT", "PATCH"):
         head += f"Content-Length: {len(send.body)}\r\n"
     return to_bytes(head + "\r\n") + send.body
+
+
+def _identify(connection: Connection, send: Send) -> Io[None]:
+    """Makes sure that a new connection leads to the right cluster, before a login or a request is sent."""
+    member = send.member
+    (host, port, *_), certificate = connection.peer()
+    member.peer = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+    if member.name and member.has_tls and not names_member(certificate, member.name):
+        raise ssl.SSLCertVerificationError(f"the certificate does not name the member {member.name}")
+    if not member.cluster_id:
+        return
+    greeting = Send(member, "HEAD", "/healthz", {}, b"", send.timeout, send.deadline)
+    answer = yield from _ask(connection, greeting, _encode(greeting))
+    if not member.may_be(answer.headers.get("ringd-cluster")):
+        member.is_foreign = True
+        raise ConnectionError(f"what answers is no member of the cluster {member.cluster_id}")
+    if not answer.keeps_connection:
+        raise ConnectionError("the connection has ended after its first answer")
 
 
 def _ask(connection: Connection, send: Send, request: bytes) -> Io[Answer]:

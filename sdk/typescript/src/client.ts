@@ -23,7 +23,7 @@ export interface CallOptions extends Idempotency {
 export class Client {
   readonly #cluster: Cluster;
 
-  /** Takes the HTTP ports of some members, as an array or with commas. */
+  /** Takes the HTTP ports of some members, as an array or with commas. It learns the others. */
   constructor(addresses: string | readonly string[] = '127.0.0.1:7602', options: ClientOptions = {}) {
     this.#cluster = new Cluster(...(checkClient([addresses, options]) as [string[], ClientOptions]));
   }

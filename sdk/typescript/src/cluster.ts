@@ -1,4 +1,5 @@
 // What all calls of a client share.
+import { watch } from './discovery.js';
 import { toBase64 } from './encoding.js';
 import { Member } from './member.js';
 import { SeriesPool } from './series.js';
@@ -35,7 +36,14 @@ export interface TypeFacts {
 }
 
 export class Cluster {
-  readonly members: Member[];
+  /** It is empty until the client follows the cluster. */
+  id = '';
+  readonly given: Member[];
+  /** All that the cluster lists, by their advertised addresses. */
+  readonly learned = new Map<string, Member>();
+  /** Those that take turns. */
+  members: Member[];
+  readonly newMember: (url: URL) => Member;
   readonly headers: Record<string, string> = {};
   readonly series = new SeriesPool();
   readonly timeoutMs: number;
@@ -43,6 +51,7 @@ export class Cluster {
   readonly types = new Map<string, TypeFacts & { cachedUntil: number }>();
   isClosed = false;
   readonly #user?: string;
+  #isWatched = false;
   #turn: number;
   #budget = BUDGET_MAX;
 
@@ -53,7 +62,9 @@ export class Cluster {
     if (keyFile && !certFile) throw new TypeError('keyFile needs certFile');
     const needsTls = Boolean(user || caFile || certFile);
     const tls = new TlsFiles(caFile, certFile, keyFile);
-    this.members = addresses.map((address) => new Member(urlOf(address.trim(), needsTls), tls, poolSize));
+    this.newMember = (url) => new Member(url, tls, poolSize);
+    this.given = addresses.map((address) => this.newMember(urlOf(address.trim(), needsTls)));
+    this.members = this.given;
     this.#user = user;
     if (user && password !== undefined) this.setPassword(password);
     this.timeoutMs = timeoutMs;
@@ -68,10 +79,36 @@ export class Cluster {
 
   /** Returns the members in turn. It prefers those that are not avoided, and then those that were not tried. */
   pick(tried: Member[], now: number): Member {
-    const usable = prefer(this.members, (member) => member.avoidedUntil <= now);
-    const best = prefer(usable, (member) => !tried.includes(member));
+    if (!this.#isWatched) void watch(new WeakRef(this));
+    this.#isWatched = true;
+    if (this.#isReplaced()) this.#startOver();
+    const isUsable = (member: Member) => member.avoidedUntil <= now;
+    const usable = some(this.members, isUsable) ?? some(this.given, isUsable) ?? this.members;
+    const best = some(usable, (member) => !tried.includes(member)) ?? usable;
     this.#turn++;
     return best[this.#turn % best.length];
+  }
+
+  setId(id: string): void {
+    this.id = id;
+    for (const member of this.given) member.clusterId = id;
+  }
+
+  /** Reports whether a new cluster has all addresses of the old one, as in tests. One with TLS must not get the login. */
+  #isReplaced(): boolean {
+    const { members, given } = this;
+    return members.every((member) => member.isForeign && !member.hasTls) && members.some((member) => given.includes(member));
+  }
+
+  #startOver(): void {
+    this.setId('');
+    this.learned.clear();
+    this.members = this.given;
+    this.types.clear();
+    for (const member of this.given) {
+      member.isForeign = false;
+      member.vacated = undefined;
+    }
   }
 
   earnRetry(): void {
@@ -86,13 +123,14 @@ export class Cluster {
 
   close(): void {
     this.isClosed = true;
-    for (const member of this.members) member.close();
+    for (const member of [...this.given, ...this.learned.values()]) member.close();
   }
 }
 
-function prefer(members: Member[], isBetter: (member: Member) => boolean): Member[] {
-  const better = members.filter(isBetter);
-  return better.length > 0 ? better : members;
+/** Returns the members that fit, unless there are none. */
+function some(members: Member[], fits: (member: Member) => boolean): Member[] | undefined {
+  const fitting = members.filter(fits);
+  return fitting.length > 0 ? fitting : undefined;
 }
 
 function urlOf(address: string, needsTls: boolean): URL {

@@ -5,7 +5,7 @@ import * as net from 'node:net';
 import * as tls from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import { NoAnswer } from './errors.js';
-import type { TlsFiles } from './tls.js';
+import { checkMemberName, type TlsFiles } from './tls.js';
 
 /** For how long a member that did not answer gets no requests. */
 export const AVOID_FOR_MS = 5000;
@@ -23,6 +23,8 @@ export interface Attempt {
   isStream?: boolean;
   /** Whether it neither waits for one of the poolSize connections, nor makes other requests wait. */
   skipsPool?: boolean;
+  /** If so, its answer does not end the avoidance of the member: a call may have failed there since it was sent. */
+  isBackground?: boolean;
   signal?: AbortSignal;
 }
 
@@ -45,6 +47,14 @@ class Agent extends http.Agent {
 }
 
 export class Member {
+  /** It is set only for an address that the client has learned. The certificate then has to have it, and not the host. */
+  name?: string;
+  /** If it is set, each new connection has to show that it leads to this cluster. */
+  clusterId = '';
+  /** Whether the last connection has led to something other than the cluster. */
+  isForeign = false;
+  /** For a given address whose member has left: the address that this member has advertised. */
+  vacated?: string;
   /** The route of the last probe that was answered. A load balancer sends all requests of a route to one member. */
   route = '';
   probedAt = -Infinity;
@@ -52,7 +62,10 @@ export class Member {
   probing?: string;
   /** It is 0 unless the last attempt got no answer. */
   avoidedUntil = 0;
-  readonly #url: URL;
+  readonly url: URL;
+  readonly hasTls: boolean;
+  /** The IP address and port of the last connection. */
+  #peer = '';
   readonly #tlsFiles: TlsFiles;
   readonly #agent = new Agent({ keepAlive: true, timeout: IDLE_MAX_MS });
   /** The agent can't limit the connections, because it does not count those that are being opened. */
@@ -61,9 +74,15 @@ export class Member {
   readonly #waiting: (() => boolean)[] = [];
 
   constructor(url: URL, tlsFiles: TlsFiles, poolSize: number) {
-    this.#url = url;
+    this.url = url;
+    this.hasTls = url.protocol === 'https:';
     this.#tlsFiles = tlsFiles;
     this.#freeSlots = poolSize;
+  }
+
+  /** Returns the advertised address that this one is or leads to, if there is one. */
+  addressAmong(advertised: ReadonlyMap<string, unknown>): string | undefined {
+    return [this.url.host, this.#peer].find((address) => advertised.has(address));
   }
 
   avoid(): void {
@@ -92,7 +111,7 @@ export class Member {
       const timer = startTimer(attempt, deadline, () => {
         isWaiting = false;
         this.avoid();
-        reject(new NoAnswer(this.#url.origin, new Error('all connections are in use (poolSize)'), false));
+        reject(new NoAnswer(this.url.origin, new Error('all connections are in use (poolSize)'), false));
       });
       this.#waiting.push(() => {
         clearTimeout(timer);
@@ -117,10 +136,11 @@ export class Member {
       let hasEnded = false;
       const connect = async () => {
         opened = this.#dial();
-        await once(opened, opened instanceof tls.TLSSocket ? 'secureConnect' : 'connect', { signal });
+        await once(opened, this.hasTls ? 'secureConnect' : 'connect', { signal });
+        await this.#identify(opened, signal);
         return opened;
       };
-      const headers = { Host: this.#url.host, ...attempt.headers };
+      const headers = { Host: this.url.host, ...attempt.headers };
       const options: RequestOptions = { agent: this.#agent, connect, method, path: target, headers, signal };
       const request = http.request(options);
 
@@ -130,14 +150,14 @@ export class Member {
         clearTimeout(timer);
         if (!signal?.aborted) this.avoid();
         const field = opened instanceof tls.TLSSocket && opened.authorizationError ? 'certificate' : '';
-        reject(Object.assign(new NoAnswer(this.#url.origin, cause, wasSent), { field }));
+        reject(Object.assign(new NoAnswer(this.url.origin, cause, wasSent), { field }));
         request.destroy();
         opened?.destroy();
       };
       const succeed = (stream: http.IncomingMessage, chunks: Buffer[]) => {
         hasEnded = true;
         clearTimeout(timer);
-        this.avoidedUntil = 0;
+        if (!attempt.isBackground) this.avoidedUntil = 0;
         resolve({
           status: stream.statusCode ?? 0,
           headers: stream.headers as Response['headers'],
@@ -163,14 +183,40 @@ export class Member {
   }
 
   #dial(): net.Socket {
-    const host = urlToHttpOptions(this.#url).hostname ?? '';
-    const hasTls = this.#url.protocol === 'https:';
-    const address = { host, port: Number(this.#url.port) || (hasTls ? 443 : 80) };
-    if (!hasTls) return net.connect(address).setNoDelay();
-    const servername = net.isIP(host) ? undefined : host;
-    return tls
-      .connect({ ...address, servername, secureContext: this.#tlsFiles.context(), ALPNProtocols: ['http/1.1'] })
-      .setNoDelay();
+    this.isForeign = false;
+    const { name } = this;
+    const host = urlToHttpOptions(this.url).hostname ?? '';
+    const port = Number(this.url.port) || (this.hasTls ? 443 : 80);
+    if (!this.hasTls) return net.connect({ host, port }).setNoDelay();
+    const socket = tls.connect({
+      host,
+      port,
+      servername: net.isIP(host) ? undefined : host,
+      secureContext: this.#tlsFiles.context(),
+      ALPNProtocols: ['http/1.1'],
+      checkServerIdentity: name ? (_, certificate) => checkMemberName(certificate, name) : tls.checkServerIdentity,
+    });
+    return socket.setNoDelay();
+  }
+
+  /** Makes sure that a new connection leads to the right cluster, before a login or a request is sent. */
+  async #identify(socket: net.Socket, signal?: AbortSignal): Promise<void> {
+    const { remoteAddress = '', remotePort } = socket;
+    this.#peer = net.isIPv6(remoteAddress) ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`;
+    if (!this.clusterId) return;
+    const headers = { Host: this.url.host, Connection: 'keep-alive' };
+    const greeting = http.request({ createConnection: () => socket, method: 'HEAD', path: '/healthz', headers, signal }).end();
+    const [answer] = (await once(greeting, 'response')) as [http.IncomingMessage];
+    await once(answer.resume(), 'end');
+    this.isForeign = !this.#mayBe(answer.headers['ringd-cluster']);
+    if (this.isForeign) throw new Error(`what answers is no member of the cluster ${this.clusterId}`);
+    if (!socket.writable) throw new Error('the connection has ended after its first answer');
+  }
+
+  /** Reports whether a connection on which that cluster was named is fit for requests. Members of 0.8 name none. */
+  #mayBe(clusterId: unknown): boolean {
+    if (clusterId !== undefined) return clusterId === this.clusterId;
+    return !this.name && this.vacated !== this.url.host && this.vacated !== this.#peer;
   }
 }
 

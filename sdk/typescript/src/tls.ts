@@ -1,8 +1,11 @@
 // A client's TLS files, which may change while it runs.
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { createSecureContext, type SecureContext } from 'node:tls';
+import { unescape as unescapeUri } from 'node:querystring';
+import { createSecureContext, type PeerCertificate, type SecureContext } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
+
+const MEMBER_URI = 'URI:ringd://member/';
 
 export class TlsFiles {
   readonly #files: (string | undefined)[];
@@ -32,4 +35,12 @@ export class TlsFiles {
     this.#context = createSecureContext({ ca, cert, key });
     this.#contents = contents;
   }
+}
+
+/** Returns an error unless the certificate names the member. Node escapes the commas within a name. */
+export function checkMemberName({ subjectaltname = '' }: PeerCertificate, name: string): Error | undefined {
+  const uris = subjectaltname.split(', ').filter((entry) => entry.startsWith(MEMBER_URI));
+  const patterns = uris.map((uri) => unescapeUri(uri.slice(MEMBER_URI.length)));
+  const isNamed = patterns.some((pattern) => (pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern));
+  return isNamed ? undefined : new Error(`the certificate does not name the member ${name}`);
 }

@@ -26,17 +26,21 @@ func TestTheSettingSaysWhoReachesTheDataWhileAccountsAreOff(t *testing.T) {
 	} {
 		m := membertest.StartAlone(t, func(c *member.Config) { c.HTTPAPI, c.HTTPHosts = setting, []string{"db1"} })
 		for _, v := range visits {
-			status := func(method, path, body string) int {
+			answer := func(method, path, body string) *httptest.ResponseRecorder {
 				r, w := httptest.NewRequest(method, path, strings.NewReader(body)), httptest.NewRecorder()
 				r.RemoteAddr, r.Host = v.from, cmp.Or(v.host, "127.0.0.1:7602")
 				r.Header.Set("Content-Type", "application/json")
 				m.Servers.ServeHTTP(w, r)
-				return w.Code
+				return w
 			}
+			status := func(method, path, body string) int { return answer(method, path, body).Code }
 			got := []int{status("GET", membertest.HTTPKey, ""), status("POST", "/ui/rpc/ringd.v1.KV/Get", `{"key":{"bucket":"Yg==","key":"aw=="}}`), status("GET", "/metrics", "")}
 			expect.Equal(t, fmt.Sprint("the API, the page and the metrics with ", setting, v), got, []int{v.api, v.page, 200})
 			got = []int{status("GET", "/readyz", ""), status("GET", "/readyz?api", "")}
 			expect.Equal(t, fmt.Sprint("the health checks with ", setting, v), got, []int{200, map[int]int{200: 200, 403: 503, 404: 503}[v.api]})
+			named := answer("HEAD", "/healthz", "").Header().Get("Ringd-Cluster")
+			wantID := map[int]string{200: m.Node.State().ClusterID}[v.api]
+			expect.Equal(t, fmt.Sprint("the cluster that /healthz names with ", setting, v), named, wantID)
 			got = []int{status("PUT", "/v1/types/default", ""), status("PATCH", "/v1/types/default", "{}"), status("GET", "/v1/alarms", "")}
 			expect.Equal(t, fmt.Sprint("the administration with ", setting, v), got, []int{v.api, v.api, v.api})
 		}
