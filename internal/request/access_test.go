@@ -127,6 +127,7 @@ var limitCases = map[string][]limitCase{
 	"Feeds.GroupChanges":          {{"join{$type}", 1, bothRates}},
 	"Feeds.DeleteGroup":           scanCases,
 	"Polls.PollGroup":             {{"$type", 1, nil}},
+	"Polls.RenewReader":           {{"$type", 1, nil}},
 	"Polls.LeaveGroup":            {{"$type", 1, nil}},
 	"Groups.ListGroups":           {{"", 1, userRate}},
 	"Groups.RefuseRestoredGroups": freeForType,

@@ -323,6 +323,14 @@ func table() []*operation {
 			lease:        namedReader[*ringdv1.PollGroupRequest],
 			run:          (*Core).pollGroup,
 		}.operation(),
+		operationSpec[*ringdv1.RenewReaderRequest, *ringdv1.RenewReaderResponse]{
+			method:  ringdv1.Polls_RenewReader_FullMethodName,
+			on:      checks.NamedBucket[*ringdv1.RenewReaderRequest],
+			reveals: always[*ringdv1.RenewReaderRequest]("a consumer group"),
+			class:   paged,
+			lease:   namedReader[*ringdv1.RenewReaderRequest],
+			run:     runIn(feedsOf, (*feeds.Service).RenewReader),
+		}.operation(),
 		operationSpec[*ringdv1.LeaveGroupRequest, *ringdv1.LeaveGroupResponse]{
 			method:  ringdv1.Polls_LeaveGroup_FullMethodName,
 			on:      checks.NamedBucket[*ringdv1.LeaveGroupRequest],

@@ -28,6 +28,7 @@ var withoutRow = map[string][]string{
 		"Admin/ListBucketTypes", "Admin/DescribeBucketType", "Admin/GetSettings", "Admin/CheckTrees", "Admin/Inspect", "Scrubs",
 		"GET /index-progress", "GET /status", "GET /openapi.json",
 		"GET /types", "GET /types/{type}", "GET /alarms", "GET /whoami",
+		"Polls/RenewReader", "POST /groups/{group}/renew", "POST /buckets/{bucket}/groups/{group}/renew",
 		"Polls/LeaveGroup", "POST /groups/{group}/leave", "POST /buckets/{bucket}/groups/{group}/leave",
 		"GET /groups", "DELETE /groups/{group}", "DELETE /buckets/{bucket}/groups/{group}",
 	},

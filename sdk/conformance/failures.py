@@ -1,5 +1,6 @@
 """The conformance cases in which requests or answers get lost, come late, or are refused."""
 
+import itertools
 import json
 import socket
 import time
@@ -204,6 +205,28 @@ class Failures(Case):
                 bucket.put("k", "a\u2028: b")
 
         self.assertEqual(next(bucket.changes(from_now=True, on_position=break_and_write)).value, "a\u2028: b")
+
+    def test_reader_keeps_its_share_only_while_it_runs(self) -> None:
+        bucket = self.bucket("watched", quorums={"w": "all"})
+        bucket.put("k", 1)
+        changes = bucket.group("g", "slow").changes()
+        self.assertEqual(next(changes).key, "k")
+        other = self.connect(self.cluster.addresses).bucket(self.name, type="watched").group("g", "other")
+        while len(self.network.seen("POST .*/renew")) < 5:  # the lease of the poll has ended by then
+            self.assertEqual(other.poll(wait=1), [])
+        self.db.close()
+        stopped_at = time.monotonic()
+        self.assertEqual(next(other.changes()).key, "k")
+        self.assertLess(time.monotonic() - stopped_at, 40)
+
+    def test_reader_asks_for_a_long_lease_if_members_renew_none(self) -> None:
+        self.network.plan_from("POST .*/renew", itertools.repeat(refuse(404)))
+        reader = self.bucket("watched").group("g", "r")
+        reader.poll(wait=0)
+        until(lambda: len(self.network.seen("POST .*/renew")) > 1)
+        reader.poll(wait=0)
+        reader.leave()
+        self.assertEqual(["ttl=60000ms" in exchange.head for exchange in self.network.seen("POST .*/poll")], [False, True])
 
     def test_subscription_reports_a_gap(self) -> None:
         events = self.db.subscribe(f"{self.name}.*")

@@ -198,6 +198,136 @@ func (x *PollGroupResponse) GetLapsed() bool {
 	return false
 }
 
+type RenewReaderRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The fields are as in PollGroupRequest. receipt is that of the batch which the reader is handling.
+	BucketType    string               `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
+	Bucket        []byte               `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Group         string               `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`
+	Reader        string               `protobuf:"bytes,4,opt,name=reader,proto3" json:"reader,omitempty"`
+	Receipt       []byte               `protobuf:"bytes,5,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	Ttl           *durationpb.Duration `protobuf:"bytes,6,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewReaderRequest) Reset() {
+	*x = RenewReaderRequest{}
+	mi := &file_ringd_v1_polls_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewReaderRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewReaderRequest) ProtoMessage() {}
+
+func (x *RenewReaderRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_polls_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewReaderRequest.ProtoReflect.Descriptor instead.
+func (*RenewReaderRequest) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_polls_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *RenewReaderRequest) GetBucketType() string {
+	if x != nil {
+		return x.BucketType
+	}
+	return ""
+}
+
+func (x *RenewReaderRequest) GetBucket() []byte {
+	if x != nil {
+		return x.Bucket
+	}
+	return nil
+}
+
+func (x *RenewReaderRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *RenewReaderRequest) GetReader() string {
+	if x != nil {
+		return x.Reader
+	}
+	return ""
+}
+
+func (x *RenewReaderRequest) GetReceipt() []byte {
+	if x != nil {
+		return x.Receipt
+	}
+	return nil
+}
+
+func (x *RenewReaderRequest) GetTtl() *durationpb.Duration {
+	if x != nil {
+		return x.Ttl
+	}
+	return nil
+}
+
+type RenewReaderResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// renewed is false if the reader has lost its partitions, has left, or has polled again.
+	Renewed       bool `protobuf:"varint,1,opt,name=renewed,proto3" json:"renewed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewReaderResponse) Reset() {
+	*x = RenewReaderResponse{}
+	mi := &file_ringd_v1_polls_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewReaderResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewReaderResponse) ProtoMessage() {}
+
+func (x *RenewReaderResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_polls_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewReaderResponse.ProtoReflect.Descriptor instead.
+func (*RenewReaderResponse) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_polls_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *RenewReaderResponse) GetRenewed() bool {
+	if x != nil {
+		return x.Renewed
+	}
+	return false
+}
+
 type LeaveGroupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The fields are as in PollGroupRequest.
@@ -212,7 +342,7 @@ type LeaveGroupRequest struct {
 
 func (x *LeaveGroupRequest) Reset() {
 	*x = LeaveGroupRequest{}
-	mi := &file_ringd_v1_polls_proto_msgTypes[2]
+	mi := &file_ringd_v1_polls_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -224,7 +354,7 @@ func (x *LeaveGroupRequest) String() string {
 func (*LeaveGroupRequest) ProtoMessage() {}
 
 func (x *LeaveGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_polls_proto_msgTypes[2]
+	mi := &file_ringd_v1_polls_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -237,7 +367,7 @@ func (x *LeaveGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveGroupRequest.ProtoReflect.Descriptor instead.
 func (*LeaveGroupRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_polls_proto_rawDescGZIP(), []int{2}
+	return file_ringd_v1_polls_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *LeaveGroupRequest) GetBucketType() string {
@@ -285,7 +415,7 @@ type LeaveGroupResponse struct {
 
 func (x *LeaveGroupResponse) Reset() {
 	*x = LeaveGroupResponse{}
-	mi := &file_ringd_v1_polls_proto_msgTypes[3]
+	mi := &file_ringd_v1_polls_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -297,7 +427,7 @@ func (x *LeaveGroupResponse) String() string {
 func (*LeaveGroupResponse) ProtoMessage() {}
 
 func (x *LeaveGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_polls_proto_msgTypes[3]
+	mi := &file_ringd_v1_polls_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -310,7 +440,7 @@ func (x *LeaveGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveGroupResponse.ProtoReflect.Descriptor instead.
 func (*LeaveGroupResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_polls_proto_rawDescGZIP(), []int{3}
+	return file_ringd_v1_polls_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *LeaveGroupResponse) GetFound() bool {
@@ -339,7 +469,17 @@ const file_ringd_v1_polls_proto_rawDesc = "" +
 	"\achanges\x18\x01 \x03(\v2\x13.ringd.v1.KeyChangeR\achanges\x12\x18\n" +
 	"\areceipt\x18\x02 \x01(\fR\areceipt\x12\x1b\n" +
 	"\tcaught_up\x18\x03 \x01(\bR\bcaughtUp\x12\x16\n" +
-	"\x06lapsed\x18\x04 \x01(\bR\x06lapsed\"\x94\x01\n" +
+	"\x06lapsed\x18\x04 \x01(\bR\x06lapsed\"\xc2\x01\n" +
+	"\x12RenewReaderRequest\x12\x1f\n" +
+	"\vbucket_type\x18\x01 \x01(\tR\n" +
+	"bucketType\x12\x16\n" +
+	"\x06bucket\x18\x02 \x01(\fR\x06bucket\x12\x14\n" +
+	"\x05group\x18\x03 \x01(\tR\x05group\x12\x16\n" +
+	"\x06reader\x18\x04 \x01(\tR\x06reader\x12\x18\n" +
+	"\areceipt\x18\x05 \x01(\fR\areceipt\x12+\n" +
+	"\x03ttl\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\"/\n" +
+	"\x13RenewReaderResponse\x12\x18\n" +
+	"\arenewed\x18\x01 \x01(\bR\arenewed\"\x94\x01\n" +
 	"\x11LeaveGroupRequest\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x16\n" +
@@ -348,9 +488,10 @@ const file_ringd_v1_polls_proto_rawDesc = "" +
 	"\x06reader\x18\x04 \x01(\tR\x06reader\x12\x18\n" +
 	"\areceipt\x18\x05 \x01(\fR\areceipt\"*\n" +
 	"\x12LeaveGroupResponse\x12\x14\n" +
-	"\x05found\x18\x01 \x01(\bR\x05found2\xaa\x01\n" +
+	"\x05found\x18\x01 \x01(\bR\x05found2\x80\x02\n" +
 	"\x05Polls\x12N\n" +
-	"\tPollGroup\x12\x1a.ringd.v1.PollGroupRequest\x1a\x1b.ringd.v1.PollGroupResponse\"\b\x82\x90\x1c\x04\b\x03\x10\x02\x12Q\n" +
+	"\tPollGroup\x12\x1a.ringd.v1.PollGroupRequest\x1a\x1b.ringd.v1.PollGroupResponse\"\b\x82\x90\x1c\x04\b\x03\x10\x02\x12T\n" +
+	"\vRenewReader\x12\x1c.ringd.v1.RenewReaderRequest\x1a\x1d.ringd.v1.RenewReaderResponse\"\b\x82\x90\x1c\x04\b\x03\x10\x02\x12Q\n" +
 	"\n" +
 	"LeaveGroup\x12\x1b.ringd.v1.LeaveGroupRequest\x1a\x1c.ringd.v1.LeaveGroupResponse\"\b\x82\x90\x1c\x04\b\x03\x10\x02B-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
 
@@ -366,28 +507,33 @@ func file_ringd_v1_polls_proto_rawDescGZIP() []byte {
 	return file_ringd_v1_polls_proto_rawDescData
 }
 
-var file_ringd_v1_polls_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_ringd_v1_polls_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_ringd_v1_polls_proto_goTypes = []any{
 	(*PollGroupRequest)(nil),    // 0: ringd.v1.PollGroupRequest
 	(*PollGroupResponse)(nil),   // 1: ringd.v1.PollGroupResponse
-	(*LeaveGroupRequest)(nil),   // 2: ringd.v1.LeaveGroupRequest
-	(*LeaveGroupResponse)(nil),  // 3: ringd.v1.LeaveGroupResponse
-	(*durationpb.Duration)(nil), // 4: google.protobuf.Duration
-	(*KeyChange)(nil),           // 5: ringd.v1.KeyChange
+	(*RenewReaderRequest)(nil),  // 2: ringd.v1.RenewReaderRequest
+	(*RenewReaderResponse)(nil), // 3: ringd.v1.RenewReaderResponse
+	(*LeaveGroupRequest)(nil),   // 4: ringd.v1.LeaveGroupRequest
+	(*LeaveGroupResponse)(nil),  // 5: ringd.v1.LeaveGroupResponse
+	(*durationpb.Duration)(nil), // 6: google.protobuf.Duration
+	(*KeyChange)(nil),           // 7: ringd.v1.KeyChange
 }
 var file_ringd_v1_polls_proto_depIdxs = []int32{
-	4, // 0: ringd.v1.PollGroupRequest.wait:type_name -> google.protobuf.Duration
-	4, // 1: ringd.v1.PollGroupRequest.ttl:type_name -> google.protobuf.Duration
-	5, // 2: ringd.v1.PollGroupResponse.changes:type_name -> ringd.v1.KeyChange
-	0, // 3: ringd.v1.Polls.PollGroup:input_type -> ringd.v1.PollGroupRequest
-	2, // 4: ringd.v1.Polls.LeaveGroup:input_type -> ringd.v1.LeaveGroupRequest
-	1, // 5: ringd.v1.Polls.PollGroup:output_type -> ringd.v1.PollGroupResponse
-	3, // 6: ringd.v1.Polls.LeaveGroup:output_type -> ringd.v1.LeaveGroupResponse
-	5, // [5:7] is the sub-list for method output_type
-	3, // [3:5] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	6, // 0: ringd.v1.PollGroupRequest.wait:type_name -> google.protobuf.Duration
+	6, // 1: ringd.v1.PollGroupRequest.ttl:type_name -> google.protobuf.Duration
+	7, // 2: ringd.v1.PollGroupResponse.changes:type_name -> ringd.v1.KeyChange
+	6, // 3: ringd.v1.RenewReaderRequest.ttl:type_name -> google.protobuf.Duration
+	0, // 4: ringd.v1.Polls.PollGroup:input_type -> ringd.v1.PollGroupRequest
+	2, // 5: ringd.v1.Polls.RenewReader:input_type -> ringd.v1.RenewReaderRequest
+	4, // 6: ringd.v1.Polls.LeaveGroup:input_type -> ringd.v1.LeaveGroupRequest
+	1, // 7: ringd.v1.Polls.PollGroup:output_type -> ringd.v1.PollGroupResponse
+	3, // 8: ringd.v1.Polls.RenewReader:output_type -> ringd.v1.RenewReaderResponse
+	5, // 9: ringd.v1.Polls.LeaveGroup:output_type -> ringd.v1.LeaveGroupResponse
+	7, // [7:10] is the sub-list for method output_type
+	4, // [4:7] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_polls_proto_init() }
@@ -403,7 +549,7 @@ func file_ringd_v1_polls_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_polls_proto_rawDesc), len(file_ringd_v1_polls_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,8 +19,9 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Polls_PollGroup_FullMethodName  = "/ringd.v1.Polls/PollGroup"
-	Polls_LeaveGroup_FullMethodName = "/ringd.v1.Polls/LeaveGroup"
+	Polls_PollGroup_FullMethodName   = "/ringd.v1.Polls/PollGroup"
+	Polls_RenewReader_FullMethodName = "/ringd.v1.Polls/RenewReader"
+	Polls_LeaveGroup_FullMethodName  = "/ringd.v1.Polls/LeaveGroup"
 )
 
 // PollsClient is the client API for Polls service.
@@ -32,6 +33,8 @@ const (
 type PollsClient interface {
 	// PollGroup confirms the reader's last batch, and returns its next one. The reader joins the group if it is not in it.
 	PollGroup(ctx context.Context, in *PollGroupRequest, opts ...grpc.CallOption) (*PollGroupResponse, error)
+	// RenewReader lets a reader keep its partitions while it handles a batch. It confirms nothing.
+	RenewReader(ctx context.Context, in *RenewReaderRequest, opts ...grpc.CallOption) (*RenewReaderResponse, error)
 	// LeaveGroup confirms the reader's last batch, and frees its partitions for the other readers.
 	LeaveGroup(ctx context.Context, in *LeaveGroupRequest, opts ...grpc.CallOption) (*LeaveGroupResponse, error)
 }
@@ -48,6 +51,16 @@ func (c *pollsClient) PollGroup(ctx context.Context, in *PollGroupRequest, opts 
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(PollGroupResponse)
 	err := c.cc.Invoke(ctx, Polls_PollGroup_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *pollsClient) RenewReader(ctx context.Context, in *RenewReaderRequest, opts ...grpc.CallOption) (*RenewReaderResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RenewReaderResponse)
+	err := c.cc.Invoke(ctx, Polls_RenewReader_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -73,6 +86,8 @@ func (c *pollsClient) LeaveGroup(ctx context.Context, in *LeaveGroupRequest, opt
 type PollsServer interface {
 	// PollGroup confirms the reader's last batch, and returns its next one. The reader joins the group if it is not in it.
 	PollGroup(context.Context, *PollGroupRequest) (*PollGroupResponse, error)
+	// RenewReader lets a reader keep its partitions while it handles a batch. It confirms nothing.
+	RenewReader(context.Context, *RenewReaderRequest) (*RenewReaderResponse, error)
 	// LeaveGroup confirms the reader's last batch, and frees its partitions for the other readers.
 	LeaveGroup(context.Context, *LeaveGroupRequest) (*LeaveGroupResponse, error)
 	mustEmbedUnimplementedPollsServer()
@@ -87,6 +102,9 @@ type UnimplementedPollsServer struct{}
 
 func (UnimplementedPollsServer) PollGroup(context.Context, *PollGroupRequest) (*PollGroupResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PollGroup not implemented")
+}
+func (UnimplementedPollsServer) RenewReader(context.Context, *RenewReaderRequest) (*RenewReaderResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RenewReader not implemented")
 }
 func (UnimplementedPollsServer) LeaveGroup(context.Context, *LeaveGroupRequest) (*LeaveGroupResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method LeaveGroup not implemented")
@@ -130,6 +148,24 @@ func _Polls_PollGroup_Handler(srv interface{}, ctx context.Context, dec func(int
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Polls_RenewReader_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RenewReaderRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PollsServer).RenewReader(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Polls_RenewReader_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PollsServer).RenewReader(ctx, req.(*RenewReaderRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Polls_LeaveGroup_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(LeaveGroupRequest)
 	if err := dec(in); err != nil {
@@ -158,6 +194,10 @@ var Polls_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PollGroup",
 			Handler:    _Polls_PollGroup_Handler,
+		},
+		{
+			MethodName: "RenewReader",
+			Handler:    _Polls_RenewReader_Handler,
 		},
 		{
 			MethodName: "LeaveGroup",

@@ -134,20 +134,9 @@ func (g GroupManager) Poll(ctx context.Context, p PollRequest, check func() erro
 func (g GroupManager) Leave(
 	ctx context.Context, id GroupID, by User, reader string, lastToken []byte,
 ) (found bool, err error) {
-	handled, err := g.decodePollToken(id, reader, lastToken)
-	if err != nil {
+	handled, e, err := g.findPoller(ctx, id, by, reader, lastToken)
+	if e == nil {
 		return false, err
-	}
-	r, err := g.loadRegistry(ctx, id.Type)
-	if err != nil {
-		return false, err
-	}
-	e := r.find(id)
-	if err := e.checkOwner(by); err != nil {
-		return false, err
-	}
-	if e == nil || e.Stage != stageReading {
-		return false, nil
 	}
 	keys := groupStore{g.Backend, e.ownKeys(id.Type)}
 	readers, _, err := keys.confirm(ctx, e, reader, handled)
@@ -155,6 +144,52 @@ func (g GroupManager) Leave(
 		return false, err
 	}
 	return readers.indexOf(pollerID(reader)) >= 0, keys.removeLease(ctx, &waitsOf(g.Backend).rosters, pollerID(reader))
+}
+
+// Renew extends the lease of a polling reader that is still handling the batch of lastToken. It
+// reports false if the reader has lost its lease, or has polled again.
+func (g GroupManager) Renew(
+	ctx context.Context, id GroupID, by User, reader string, lastToken []byte, lease time.Duration,
+) (isRenewed bool, err error) {
+	handling, e, err := g.findPoller(ctx, id, by, reader, lastToken)
+	if e == nil || handling == nil {
+		return false, err
+	}
+	keys := groupStore{g.Backend, e.ownKeys(id.Type)}
+	err = waitsOf(g.Backend).rosters.change(ctx, keys.key(rosterName), func(r groupRoster) (groupRoster, error) {
+		i := r.indexOf(pollerID(reader))
+		isRenewed = i >= 0 && r.Readers[i].Request == handling.request
+		if !isRenewed {
+			return r, errUnchanged
+		}
+		r.Readers = slices.Clone(r.Readers)
+		r.Readers[i].Until = pollLeaseEnd(g.Cluster.TimeOfDay(), lease)
+		return r, nil
+	})
+	return isRenewed && err == nil, err
+}
+
+// findPoller decodes a reader's poll token, and returns it with the registry entry of its group. The
+// entry is nil after an error, or if the group can have no readers.
+func (g GroupManager) findPoller(
+	ctx context.Context, id GroupID, by User, reader string, lastToken []byte,
+) (*pollToken, *registryEntry, error) {
+	token, err := g.decodePollToken(id, reader, lastToken)
+	if err != nil {
+		return nil, nil, err
+	}
+	r, err := g.loadRegistry(ctx, id.Type)
+	if err != nil {
+		return nil, nil, err
+	}
+	e := r.find(id)
+	if err := e.checkOwner(by); err != nil {
+		return nil, nil, err
+	}
+	if e == nil || e.Stage != stageReading {
+		return nil, nil, nil
+	}
+	return token, e, nil
 }
 
 // pollerID returns the lease ID of the named polling reader. It can't collide with the IDs of

@@ -119,7 +119,7 @@ func (r groupRoster) pollHeartbeat(
 	next, own, share = r.heartbeat(id, held, partitions)
 	own.Request, own.Confirmed = c.request, c.confirmed
 	own.Joined = cmp.Or(before.Joined, own.Beat)
-	own.Until = now.Latest.Add(c.lease + heartbeatEvery).UnixMilli()
+	own.Until = pollLeaseEnd(now, c.lease)
 	next.Readers[next.indexOf(id)] = own
 	isSure = true
 	for i, s := range next.Readers {
@@ -127,6 +127,11 @@ func (r groupRoster) pollHeartbeat(
 		isSure = isSure && s.Beat >= own.Joined
 	}
 	return next, own, share, isSure
+}
+
+// pollLeaseEnd returns readerLease.Until for a polling reader whose lease begins now.
+func pollLeaseEnd(now clock.Span, lease time.Duration) int64 {
+	return now.Latest.Add(lease + heartbeatEvery).UnixMilli()
 }
 
 // lapsed returns the readers whose leases have expired. An expiry further ahead than any lease

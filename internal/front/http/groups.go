@@ -43,6 +43,17 @@ func routesOfGroup(idSuffix, path string) []route {
 			}},
 		},
 		{
+			id:        "renewReader" + idSuffix,
+			summary:   "Let a reader keep its partitions while it handles a batch",
+			method:    http.MethodPost,
+			path:      path + "/renew",
+			typed:     true,
+			params:    []*param{paramReader, paramReaderTTL},
+			body:      bodySpec{handledBatch{}, positionLimit},
+			serve:     renewReader,
+			responses: []responseSpec{{status: http.StatusOK, doc: "The outcome. The batch is not confirmed.", content: renewal{}}},
+		},
+		{
 			id:      "leaveGroup" + idSuffix,
 			summary: "Confirm a reader's last batch of changes, and free its partitions",
 			method:  http.MethodPost,
@@ -105,7 +116,7 @@ var (
 // handledBatch is the request body with which a consumer group's reader acknowledges its last
 // batch.
 type handledBatch struct {
-	Receipt string `json:"receipt,omitempty" doc:"The poll token of the reader's last batch. It says that the batch is handled."`
+	Receipt string `json:"receipt,omitempty" doc:"The poll token of the reader's last batch. Except in a renewal, it says that the batch is handled."`
 }
 
 type changeBatch struct {
@@ -113,6 +124,10 @@ type changeBatch struct {
 	Receipt  string      `json:"receipt" doc:"The poll token. Send it with the next request, once the changes are handled."`
 	CaughtUp bool        `json:"caught_up" doc:"Whether no further changes were waiting in the reader's share of the partitions."`
 	Lapsed   bool        `json:"lapsed,omitempty" doc:"Whether the poll token has not counted, so that its batch comes again: the reader was too slow, or another one has its name."`
+}
+
+type renewal struct {
+	Renewed bool `json:"renewed" doc:"False if the reader has lost its partitions, has left, or has polled again."`
 }
 
 type removal struct {
@@ -175,6 +190,25 @@ func pollGroup(x *requestState) error {
 		batch.Changes = append(batch.Changes, x.changeOf(c))
 	}
 	return x.sendJSON(http.StatusOK, batch)
+}
+
+func renewReader(x *requestState) error {
+	token, err := x.pollToken()
+	if err != nil {
+		return err
+	}
+	got, err := do[*ringdv1.RenewReaderResponse](x, &ringdv1.RenewReaderRequest{
+		BucketType: x.names.bucketType,
+		Bucket:     []byte(x.names.bucket),
+		Group:      x.names.group,
+		Reader:     x.options.reader,
+		Receipt:    token,
+		Ttl:        x.options.ttl,
+	})
+	if err != nil {
+		return err
+	}
+	return x.sendJSON(http.StatusOK, renewal{got.Renewed})
 }
 
 func leaveGroup(x *requestState) error {

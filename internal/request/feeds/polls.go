@@ -1,8 +1,11 @@
 package feeds
 
 import (
+	"cmp"
 	"context"
 	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/feature/feed"
@@ -59,21 +62,41 @@ func pollFrom(r *ringdv1.PollGroupRequest) (feed.PollRequest, error) {
 		Reader:  r.Reader,
 		Receipt: r.Receipt,
 		Wait:    pollWaitDefault,
-		Lease:   pollLeaseDefault,
 	}
 	if r.Wait != nil {
 		p.Wait = r.Wait.AsDuration()
 	}
-	if r.Ttl != nil {
-		p.Lease = r.Ttl.AsDuration()
-	}
-	switch {
-	case p.Wait < 0 || p.Wait > pollWaitMax:
+	if p.Wait < 0 || p.Wait > pollWaitMax {
 		return p, replica.Invalid("wait", "is %v: use 0s to %v", p.Wait, pollWaitMax)
-	case p.Lease < feed.LeaseMin || p.Lease > feed.LeaseMax:
-		return p, replica.Invalid("ttl", "is %v: use %v to %v", p.Lease, feed.LeaseMin, feed.LeaseMax)
 	}
-	return p, checkReader(r.Group, r.Reader)
+	var err error
+	p.Lease, err = leaseFrom(r.Ttl)
+	return p, cmp.Or(err, checkReader(r.Group, r.Reader))
+}
+
+func leaseFrom(ttl *durationpb.Duration) (time.Duration, error) {
+	if ttl == nil {
+		return pollLeaseDefault, nil
+	}
+	lease := ttl.AsDuration()
+	if lease < feed.LeaseMin || lease > feed.LeaseMax {
+		return 0, replica.Invalid("ttl", "is %v: use %v to %v", lease, feed.LeaseMin, feed.LeaseMax)
+	}
+	return lease, nil
+}
+
+// RenewReader extends the lease of a polling reader.
+func (s *Service) RenewReader(ctx context.Context, r *ringdv1.RenewReaderRequest) (*ringdv1.RenewReaderResponse, error) {
+	lease, err := leaseFrom(r.Ttl)
+	if err := cmp.Or(err, checkReader(r.Group, r.Reader)); err != nil {
+		return nil, err
+	}
+	id, err := s.groupFrom(ctx, r, r.Group)
+	if err != nil {
+		return nil, err
+	}
+	isRenewed, err := s.groups.Renew(ctx, id, groupUser(ctx, id.Type, id.Bucket), r.Reader, r.Receipt, lease)
+	return &ringdv1.RenewReaderResponse{Renewed: isRenewed}, err
 }
 
 // LeaveGroup removes a polling reader from its group.

@@ -313,8 +313,8 @@ class BaseBucket(Driven[D], Generic[D, V]):
         return follow_feed(self._scope, position, from_now, follow, collection, on_position)
 
     @checked
-    def group(self, name: str, reader: str, *, from_now: bool = False, ttl: float = 60) -> Group[D, V]:
-        """Returns a reader of a consumer group. It keeps its share of the feed for ttl seconds after each poll."""
+    def group(self, name: str, reader: str, *, from_now: bool = False, ttl: float = 10) -> Group[D, V]:
+        """Returns a reader of a consumer group. Its share of the feed passes on ttl seconds after its process has ended."""
         return Group(self._driver, self._scope, name, reader, from_now, ttl)
 
     @overload

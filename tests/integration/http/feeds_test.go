@@ -114,7 +114,13 @@ func TestAGroupOverHTTP(t *testing.T) {
 	send(t, poll, "").is(200, `"key":"a"`, `"json":{"n":1}`, `"caught_up":true`)
 	batch := send(t, poll, `{"receipt":null}`)
 	equal(t, "without the receipt", keysIn(batch), []string{"a"})
+	renew := "POST " + group + "/renew?reader=r"
+	send(t, renew, handled(batch)).isExactly(200, `{"renewed":true}`)
+	send(t, renew+"&ttl=1s", handled(batch)).is(400, "ttl")
+	batch = send(t, poll, "")
+	equal(t, "after a renewal", keysIn(batch), []string{"a"})
 	send(t, poll, handled(batch)).is(200, `"changes":[]`)
+	send(t, renew, handled(batch)).isExactly(200, `{"renewed":false}`)
 	send(t, "PUT "+bucket+"/keys/b", "1").is(204)
 	batch = send(t, poll, handled(batch))
 	equal(t, "with the receipt again", keysIn(batch), []string{"b"})
@@ -123,6 +129,7 @@ func TestAGroupOverHTTP(t *testing.T) {
 	send(t, "DELETE "+group, "").is(412, "has readers")
 	send(t, "POST "+group+"/leave?reader=r", handled(batch)).isExactly(200, `{"found":true}`)
 	send(t, "POST "+group+"/leave?reader=r", handled(batch)).isExactly(200, `{"found":false}`)
+	send(t, renew, handled(batch)).isExactly(200, `{"renewed":false}`)
 	for events, err := range grpc.Changes(t.Context(), grpc.BucketType("fed").Bucket(name), client.InGroup(name), client.UntilCaughtUp()) {
 		must(t, err)
 		equal(t, "what is left for a stream", len(events.Events), 0)

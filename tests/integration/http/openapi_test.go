@@ -71,7 +71,7 @@ func operationIDs() []string {
 		query countMatches getIndexProgress dropBucket deleteBucketType`) {
 		ids = append(ids, id, id+"OfType")
 	}
-	for _, id := range []string{"pollGroup", "leaveGroup", "deleteGroup"} {
+	for _, id := range []string{"pollGroup", "renewReader", "leaveGroup", "deleteGroup"} {
 		ids = append(ids, id, id+"OfType", id+"OfAllBuckets", id+"OfAllBucketsOfType")
 	}
 	ids = append(ids, "listGroups", "transact")

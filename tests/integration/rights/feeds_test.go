@@ -73,6 +73,7 @@ func TestFeedsUnderGrants(t *testing.T) {
 		for _, err := range []error{
 			expect.ErrOf(joinGroup(ctx, eve, "a", "g")),
 			expect.ErrOf(polls.PollGroup(ctx, &ringdv1.PollGroupRequest{Bucket: bucket, Group: "g", Reader: "r"})),
+			expect.ErrOf(polls.RenewReader(ctx, &ringdv1.RenewReaderRequest{Bucket: bucket, Group: "g", Reader: "r"})),
 			expect.ErrOf(polls.LeaveGroup(ctx, &ringdv1.LeaveGroupRequest{Bucket: bucket, Group: "g", Reader: "r"})),
 			expect.ErrOf(ringdv1.NewFeedsClient(eve).DeleteGroup(ctx, &ringdv1.DeleteGroupRequest{Bucket: bucket, Group: "g"})),
 		} {

@@ -54,6 +54,7 @@ var httpRequests = map[string]httpRequest{
 	"Feeds.Changes":          {method: "GET", path: bucketPath + "/changes"},
 	"Feeds.DeleteGroup":      {method: "DELETE", path: bucketPath + "/groups/g"},
 	"Polls.PollGroup":        {method: "POST", path: bucketPath + "/groups/g/poll?reader=r"},
+	"Polls.RenewReader":      {method: "POST", path: bucketPath + "/groups/g/renew?reader=r"},
 	"Polls.LeaveGroup":       {method: "POST", path: bucketPath + "/groups/g/leave?reader=r"},
 	"Groups.ListGroups":      {method: "GET", path: "/v1/groups"},
 	"Topics.Publish":         {method: "POST", path: "/v1/topics/b"},
