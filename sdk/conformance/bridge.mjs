@@ -34,6 +34,8 @@ const library = {
     const View = globalThis[kind];
     return bucket.put('k', new View(Uint8Array.from(bytes).buffer, begin, (end - begin) / (View.BYTES_PER_ELEMENT ?? 1)));
   },
+  readAtOnce: (bucket, keys, onEach = () => {}) =>
+    Promise.all(keys.map((key) => bucket.read(key).catch((error) => error).finally(() => void onEach(key)))),
   abortSoon: () => AbortSignal.timeout(300),
   retryNaively: () => {
     Attempts.prototype.nextHeaders = () => ({});

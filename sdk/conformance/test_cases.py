@@ -22,7 +22,7 @@ import ringd
 from . import arguments, case, suite
 from .cluster import WITHIN, running_cluster, until
 from .libraries import python_asyncio
-from .network import Exchange, forward, freeze
+from .network import Exchange, forward, freeze, lose_answer, refuse
 from .typescript import typescript
 
 
@@ -290,6 +290,54 @@ class TypeScript(suite.Conformance):
     def test_update_does_not_guess_between_numbers_that_read_alike(self) -> None:
         self.bucket(codec=self.library.TEXT).put("k", "[1.000000000000000001,1.000000000000000002]")
         self.assertRaisesRegex(ValueError, "can't tell", self.bucket().update, "k", lambda numbers: numbers[1:])
+
+    def test_concurrent_gets_share_a_request_and_find_the_same(self) -> None:
+        def described(entry: Any) -> object:
+            return type(entry) if isinstance(entry, Exception) else (entry.key, entry.context, entry.version, entry.siblings)
+
+        for type_name in "default", "strict":
+            bucket = self.bucket(type_name)
+            bucket.put("a", "ü", metadata={"by": "me"}, ttl=600)
+            bucket.put_many([(b"\xff", 1), ("deleted", 2)])
+            bucket.delete("deleted")
+            keys = ["first", "a", "a", b"\xff", "deleted", "missing", "x" * 5000]
+            alone = [self.library.read_at_once(bucket, [key])[0] for key in keys]
+            self.network.plan("")
+            self.assertEqual(list(map(described, self.library.read_at_once(bucket, keys))), list(map(described, alone)))
+            self.assertEqual([len(json.loads(batch.body)["items"]) for batch in self.network.seen("POST")], [6])
+
+    def test_batch_that_is_answered_in_time_needs_no_further_request(self) -> None:
+        def read_and_count() -> int:
+            self.network.plan("")
+            self.library.read_at_once(self.bucket(), list("abcdef"))
+            return len(self.network.exchanges)
+
+        until(lambda: read_and_count() == 2)  # on a busy machine, some batches are late
+
+    def test_slow_key_delays_no_other_get(self) -> None:
+        others_are_read = threading.Event()
+        self.addCleanup(others_are_read.set)
+        read: set[str] = set()
+
+        def note(key: str) -> None:
+            read.add(key)
+            if read >= {"a", "b", "c"}:
+                others_are_read.set()
+
+        def hold(exchange: Exchange) -> None:
+            others_are_read.wait()
+            forward(exchange)
+
+        self.network.plan("POST|GET .*/slow", hold, hold)
+        self.library.read_at_once(self.bucket(), ["a", "b", "slow", "c"], note)
+        self.assertEqual(len(self.network.seen("POST")), 1)
+
+    def test_gets_of_a_failed_batch_are_sent_alone(self) -> None:
+        self.bucket().put_many([("a", 1), ("b", 2), ("c", 3)])
+        for fate in refuse(400), refuse(429), lose_answer:
+            self.network.plan("POST", fate)
+            entries = self.library.read_at_once(self.connect(self.network.addresses).bucket(self.name), ["a", "b", "c"])
+            self.assertEqual(([entry.value for entry in entries], len(self.network.seen("POST"))), ([1, 2, 3], 1))
 
     def test_signal_ends_a_loop_that_waits(self) -> None:
         bucket = self.bucket("watched")

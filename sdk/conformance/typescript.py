@@ -15,7 +15,9 @@ from typing import Any
 import ringd
 
 DURATIONS = {"ttl", "timeout", "attempt_timeout", "wait"}  # seconds in Python, and milliseconds in TypeScript
-HELPERS = ["stringify", "promised", "transferCarelessly", "rankWithOnePatch", "putView", "abortSoon", "retryNaively"]
+HELPERS = [
+    "stringify", "promised", "transferCarelessly", "rankWithOnePatch", "putView", "readAtOnce", "abortSoon", "retryNaively",
+]
 UNDEFINED = {"$undefined": True}
 
 

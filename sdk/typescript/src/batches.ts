@@ -5,7 +5,7 @@ import type { EntryDocument } from './entries.js';
 import { BatchError, errorOfProblem, expected, MaybeApplied, type Problem, RingdError } from './errors.js';
 
 // A batch of this size ends well within the timeout of an attempt.
-const ITEMS_MAX = 100;
+export const ITEMS_MAX = 100;
 const BYTES_MAX = 1 << 20;
 
 type Result = EntryDocument | RingdError;

@@ -86,7 +86,7 @@ export class Bucket<V> {
   /** Returns the key's context, and all its values with their metadata. */
   @checked('key')
   async read(key: Key): Promise<Entry<V>> {
-    return this.#scope.read(this.#scope.call(), key);
+    return this.#scope.cluster.gatherer.read(this.#scope, key);
   }
 
   /** Reports whether the key has a value, without fetching that. */

@@ -1,6 +1,7 @@
 // What all calls of a client share.
 import { watch } from './discovery.js';
 import { toBase64 } from './encoding.js';
+import { Gatherer } from './gather.js';
 import { Member } from './member.js';
 import { SeriesPool } from './series.js';
 import { TlsFiles } from './tls.js';
@@ -46,6 +47,7 @@ export class Cluster {
   readonly newMember: (url: URL) => Member;
   readonly headers: Record<string, string> = {};
   readonly series = new SeriesPool();
+  readonly gatherer = new Gatherer();
   readonly timeoutMs: number;
   readonly attemptTimeoutMs: number;
   readonly types = new Map<string, TypeFacts & { cachedUntil: number }>();
