@@ -84,6 +84,13 @@ class Idempotency(Case):
         self.assertEqual([bool(series) for series in self.series_sent()], [True, False, False])
         self.assertEqual(bucket.get("k"), 2)
 
+    def test_expiry_changes_although_a_member_patches_only_json(self) -> None:
+        bucket = self.bucket("strict")
+        bucket.put("k", 1)
+        self.network.plan(WRITE, refuse_field("value"), lose_answer)
+        self.assertTrue(bucket.expire("k", 600))
+        self.assertIsNotNone(bucket.read("k").siblings[0].expires_at)
+
     def test_cluster_that_offers_no_series_gets_none(self) -> None:
         self.network.plan("GET /v1/types/strict ", lambda exchange: exchange.reply(200, {"strict": True, "ttl": "0s"}))
         self.bucket("strict").put("k", 1)

@@ -116,6 +116,16 @@ class Operations(Case):
         strict.expire("k", math.inf)
         self.assertIsNone(strict.read("k").siblings[0].expires_at)
 
+    def test_each_renewal_of_a_session_is_one_request(self) -> None:
+        sessions = self.bucket("strict", codec=self.library.TEXT)
+        sessions.put("k", "not JSON", metadata={"by": "me"})
+        self.network.plan("")
+        self.assertEqual(concurrently(12, lambda _: sessions.expire("k", 600)), [True] * 12)
+        self.assertEqual(len(self.network.seen(".*/keys/")), 12)
+        [kept] = sessions.read("k").siblings
+        self.assertEqual((kept.data, kept.metadata, kept.content_type[:10]), (b"not JSON", {"by": "me"}, "text/plain"))
+        self.assertIsNotNone(kept.expires_at)
+
     def test_concurrent_updates_of_a_strict_key(self) -> None:
         bucket = self.bucket("strict")
         self.assertCountEqual(concurrently(8, lambda _: bucket.update("k", lambda n: (n or 0) + 1)), range(1, 9))

@@ -28,6 +28,9 @@ const (
 // Apply returns the patched document. No operation may leave it larger than bytesMax. The error is
 // an [*OperationError], or its text completes a sentence that begins with "the document".
 func (p Patch) Apply(document []byte, bytesMax int) ([]byte, error) {
+	if len(p.operations) == 0 {
+		return document, nil // even if it is not JSON, so that a client can change only the expiry of any value
+	}
 	whole := string(document)
 	text := strings.TrimLeft(strings.TrimPrefix(whole, "\ufeff"), space)
 	begin := len(whole) - len(text)

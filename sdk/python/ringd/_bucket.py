@@ -16,7 +16,7 @@ from ._call import Call, Request
 from ._data_types import Counter, Flag, HyperLogLog, Map, Register, Set
 from ._encoding import Key, V, expiry_fields, text_field, to_base64
 from ._entries import Change, Entry, Page, Written
-from ._errors import ConditionFailed, Conflict, MaybeApplied, RingdError
+from ._errors import ConditionFailed, Conflict, RingdError
 from ._group import Group
 from ._json import to_json
 from ._lock import AsyncLock, Lock
@@ -150,14 +150,7 @@ class BaseBucket(Driven[D], Generic[D, V]):
         """Sets a new ttl for a strict key, and reports whether the key has a value."""
         call = self._scope.call()
         yield from self._scope.require_strict(call, "a change of the expiry")
-        found = yield from self._scope.try_expire(call, key, ttl)
-        try:
-            while found is None:
-                yield from call.back_off()
-                found = yield from self._scope.try_expire(call, key, ttl)
-        except RingdError as error:  # the write that came first may have been an attempt of this one
-            raise MaybeApplied(f"the expiry may have been changed: {error}") from error
-        return found
+        return (yield from self._scope.expire(call, key, ttl))
 
     @operation
     def get_many(self, keys: Iterable[Key]) -> Steps[list[V | None]]:

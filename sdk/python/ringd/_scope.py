@@ -12,7 +12,7 @@ from ._call import Call, Request
 from ._cluster import Cluster
 from ._encoding import EXACT_JSON, JSON, Codec, Key, V, escape, expiry_fields, query_string, text_field, to_base64, to_text
 from ._entries import Change, Entry, Page, Written, context_of, siblings_of, siblings_of_response, version_of
-from ._errors import ConditionFailed, Conflict, InvalidRequest, NotFound, RingdError
+from ._errors import ConditionFailed, Conflict, InvalidRequest, MaybeApplied, NotFound, RingdError
 from ._steps import Emit, Items, Response, Steps, T
 
 TYPE_CACHED_FOR = 60  # seconds
@@ -187,7 +187,31 @@ class Scope(Generic[V]):
             request = Request("DELETE", self.key_path(key), self.write_query, headers=headers)
             yield from call.write(request, retry, idempotency_key)
 
-    def try_expire(self, call: Call, key: Key, ttl: float) -> Steps[bool | None]:
+    def expire(self, call: Call, key: Key, ttl: float) -> Steps[bool]:
+        """Sends an empty patch. Unlike a plain change of the expiry, that takes an idempotency key, and loses no race."""
+        headers = {"Content-Type": "application/json-patch+json"}
+        request = Request("PATCH", self.key_path(key), self.write_query | expiry_fields(ttl), b"[]", headers)
+        try:
+            yield from call.send(request, Attempts(Retry.KEYED))
+        except RingdError as error:
+            if isinstance(error, NotFound) and error.field == "key":
+                return False
+            if isinstance(error, InvalidRequest) and error.field == "value":  # a member of 0.8 patches only JSON
+                return (yield from self._expire_by_context(call, key, ttl))
+            raise
+        return True
+
+    def _expire_by_context(self, call: Call, key: Key, ttl: float) -> Steps[bool]:
+        found = yield from self._try_expire(call, key, ttl)
+        try:
+            while found is None:
+                yield from call.back_off()
+                found = yield from self._try_expire(call, key, ttl)
+        except RingdError as error:  # the write that came first may have been an attempt of this one
+            raise MaybeApplied(f"the expiry may have been changed: {error}") from error
+        return found
+
+    def _try_expire(self, call: Call, key: Key, ttl: float) -> Steps[bool | None]:
         """Changes the expiry, and reports whether the key has a value. Returns None if another write came first."""
         status, context = yield from self.head(call, key)
         if status == 404:

@@ -5,7 +5,7 @@ import { Call, type Request, type Timeout } from './call.js';
 import { Counter, DataMap, DataSet, Flag, HyperLogLog, Register } from './data-types.js';
 import { EXPIRY_OPTIONS, type Expiry, expiryFields, type Key, keyOf, type Query, toBase64 } from './encoding.js';
 import type { Change, Entry, EntryDocument, Page, Sibling, Written } from './entries.js';
-import { ConditionFailed, Conflict, expected, MaybeApplied, RingdError } from './errors.js';
+import { ConditionFailed, Conflict, expected, RingdError } from './errors.js';
 import { Group, type GroupOptions } from './group.js';
 import { toJson } from './json.js';
 import { Lock, type LockOptions } from './lock.js';
@@ -184,17 +184,7 @@ export class Bucket<V> {
   async expire(key: Key, ttlMs: number): Promise<boolean> {
     const call = this.#scope.call();
     await this.#scope.requireStrict(call, 'a change of the expiry');
-    let found = await this.#scope.tryExpire(call, key, ttlMs);
-    try {
-      while (found === undefined) {
-        await call.backOff();
-        found = await this.#scope.tryExpire(call, key, ttlMs);
-      }
-    } catch (cause) {
-      // The write that came first may have been an attempt of this one.
-      throw new MaybeApplied(`the expiry may have been changed: ${expected(cause).message}`, { cause });
-    }
-    return found;
+    return this.#scope.expire(call, key, ttlMs);
   }
 
   /** Returns the value of each key. Throws BatchError if some can't be read. */

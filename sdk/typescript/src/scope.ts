@@ -30,7 +30,7 @@ import {
   versionOf,
   type Written,
 } from './entries.js';
-import { ConditionFailed, Conflict, expected, InvalidRequest, NotFound, RingdError } from './errors.js';
+import { ConditionFailed, Conflict, expected, InvalidRequest, MaybeApplied, NotFound, RingdError } from './errors.js';
 import { parseJson } from './json.js';
 import type { Response } from './member.js';
 
@@ -256,8 +256,42 @@ export class Scope<V> {
     await call.write(request, retry, options.idempotencyKey);
   }
 
+  /** Sends an empty patch. Unlike a plain change of the expiry, that takes an idempotency key, and loses no race. */
+  async expire(call: Call, key: Key, ttlMs: number): Promise<boolean> {
+    const request = {
+      method: 'PATCH',
+      path: this.keyPath(key),
+      query: { ...this.writeQuery, ...expiryFields({ ttlMs }) },
+      headers: { 'Content-Type': 'application/json-patch+json' },
+      body: Buffer.from('[]'),
+    };
+    try {
+      await call.send(request, new Attempts('keyed'));
+      return true;
+    } catch (error) {
+      if (error instanceof NotFound && error.field === 'key') return false;
+      // A member of 0.8 patches only JSON.
+      if (error instanceof InvalidRequest && error.field === 'value') return this.#expireByContext(call, key, ttlMs);
+      throw error;
+    }
+  }
+
+  async #expireByContext(call: Call, key: Key, ttlMs: number): Promise<boolean> {
+    let found = await this.#tryExpire(call, key, ttlMs);
+    try {
+      while (found === undefined) {
+        await call.backOff();
+        found = await this.#tryExpire(call, key, ttlMs);
+      }
+    } catch (cause) {
+      // The write that came first may have been an attempt of this one.
+      throw new MaybeApplied(`the expiry may have been changed: ${expected(cause).message}`, { cause });
+    }
+    return found;
+  }
+
   /** Changes the expiry, and reports whether the key has a value. Returns undefined if another write came first. */
-  async tryExpire(call: Call, key: Key, ttlMs: number): Promise<boolean | undefined> {
+  async #tryExpire(call: Call, key: Key, ttlMs: number): Promise<boolean | undefined> {
     const { status, context } = await this.#head(call, key);
     if (status === 404) return false;
     // The condition keeps an attempt that arrives late from changing the expiry of a later value.

@@ -52,6 +52,17 @@ func TestPutsKeepTheExpiry(t *testing.T) {
 	send(t, "PUT "+freshKey()+"?keep_ttl=true", "a").is(400, "not strict")
 }
 
+func TestEmptyJSONPatchChangesTheExpiryOfAnyValue(t *testing.T) {
+	_, keys := transactIn(t)
+	patch := "PATCH " + keys + "k?expiry=" + farExpiry
+	const asJSONPatch = "Content-Type: application/json-patch+json"
+	send(t, patch, "[]", asJSONPatch).is(404)
+	send(t, "PUT "+keys+"k", "not JSON", "Content-Type: text/plain", "Ringd-Metadata: by=a").is(204)
+	send(t, patch, "[]", asJSONPatch, newKey()).is(204)
+	got := send(t, "GET "+keys+"k", "").isExactly(200, "not JSON")
+	got.has("Ringd-Expiry", farExpiry).has("Content-Type", "text/plain").has("Ringd-Metadata", "by=a")
+}
+
 func TestPatchesInTransactions(t *testing.T) {
 	transact, keys := transactIn(t)
 	sale := `"operations":[{"patch":{"key":"a","json_patch":` + addOne + `}},{"get":{"key":"b"}},
