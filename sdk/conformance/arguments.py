@@ -148,7 +148,8 @@ METHODS: dict[str, dict[str, Method]] = {
     },
     "transaction": {
         **dict.fromkeys(["get", "delete"], Method({"bucket": BUCKET, "key": KEY})),
-        "put": Method({"bucket": BUCKET, "key": KEY, "value": VALUE}, EXPIRY),
+        "put": Method({"bucket": BUCKET, "key": KEY, "value": VALUE}, EXPIRY | METADATA),
+        "get_many": Method({"bucket": BUCKET, "keys": KEYS}),
         "patch": Method({"bucket": BUCKET, "key": KEY, "patch": PATCH}),
     },
     "patch": {

@@ -213,6 +213,46 @@ class Operations(Case):
         self.assertEqual(self.db.transaction(move), [None, 3])
         self.assertEqual(bank.get_many(["a", "b"]), [None, 3])
 
+    def test_transaction_reads_many_keys_in_one_request(self) -> None:
+        bank = self.bucket("strict")
+        bank.put_many([("a", 1), ("b", 2), ("c", 3)])
+        interruptions = [20]
+
+        def total(tx: Any) -> Any:
+            tx.delete(bank, "c")
+            tx.put(bank, "d", 4)
+            values = tx.get_many(bank, ["a", "b", "c", "d", "missing", "a"])
+            if interruptions:
+                bank.put("b", interruptions.pop())
+            return [*values, tx.get(bank, "b"), *tx.get_many(bank, [])]
+
+        self.network.plan("")
+        self.assertEqual(self.db.transaction(total), [1, 20, None, 4, None, 1, 20])
+        self.assertEqual(len(self.network.seen("GET .*/keys/|POST .*/batch/get")), 2)
+        self.assertRaises(ringd.InvalidRequest, self.db.transaction, lambda tx: tx.get_many(bank, ["a", ""]))
+
+    def test_transaction_keeps_the_metadata_and_expiry_of_what_it_has_read(self) -> None:
+        bucket = self.bucket("strict")
+        read = ["kept", "twice", "given", "cleared", "deleted"]
+        for key in *read, "unread":
+            bucket.put(key, 0, ttl=600, metadata={"by": "me"})
+
+        def rewrite(tx: Any) -> None:
+            tx.get_many(bucket, read)
+            tx.put(bucket, "twice", 1, ttl=math.inf, metadata={"by": "you"})
+            tx.delete(bucket, "deleted")
+            for key in "kept", "twice", "deleted", "unread":
+                tx.put(bucket, key, 2)
+            tx.put(bucket, "given", 2, ttl=math.inf, metadata={"n": 1})
+            tx.put(bucket, "cleared", 2, keep_ttl=False, metadata={})
+
+        self.db.transaction(rewrite)
+        found = {entry.key: (entry.siblings[0].metadata, bool(entry.siblings[0].expires_at)) for entry in bucket.range()}
+        self.assertEqual(found, {
+            "kept": ({"by": "me"}, True), "twice": ({"by": "you"}, False), "given": ({"n": "1"}, False),
+            **dict.fromkeys(["cleared", "deleted", "unread"], ({}, False)),
+        })
+
     def test_failed_transaction_writes_nothing(self) -> None:
         bank = self.bucket("strict")
         bank.put("a", 1)

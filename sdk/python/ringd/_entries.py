@@ -94,13 +94,17 @@ def version_of(response: Response) -> int:
     return int(response.headers.get("ringd-version", 0))
 
 
+def metadata_of(header: str) -> dict[str, str]:
+    return dict(parse_qsl(header, keep_blank_values=True)) if header else {}
+
+
 def siblings_of_response(response: Response) -> list[Sibling]:
     if response.status == 404:
         return []
     if response.status == 300:
         return siblings_of(response.json())
     headers = response.headers
-    metadata = dict(parse_qsl(headers.get("ringd-metadata", ""), keep_blank_values=True))
+    metadata = metadata_of(headers.get("ringd-metadata", ""))
     expires_at = _time_of(headers.get("ringd-expiry"))
     return [Sibling(response.body, headers.get("content-type", ""), metadata, expires_at, version_of(response))]
 

@@ -1,21 +1,22 @@
 """Optimistic transactions: a function's writes commit if nothing that it has read has changed."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Mapping
 from copy import deepcopy
-from typing import Any, Generic, NamedTuple
+from typing import Any, Generic, NamedTuple, cast
 
-from ._arguments import checked
+from ._arguments import OMITTED, checked
 from ._asyncio import Async
 from ._attempts import Attempts, Retry
 from ._blocking import Blocking
 from ._bucket import BaseBucket
 from ._call import Call, Request
-from ._encoding import Key, V, bytes_field, decode, expiry_fields, to_base64
-from ._entries import Entry
-from ._errors import ConditionFailed, Conflict
+from ._encoding import Key, V, bytes_field, decode, expiry_fields, query_string, to_base64
+from ._entries import Entry, metadata_of
+from ._errors import ConditionFailed, Conflict, RingdError
 from ._json import to_json
 from ._methods import D
 from ._patch import AnyPatch, patch_document
+from ._scope import Scope
 from ._steps import Invoke, Sleep, Steps
 
 LATE_WRITE = "a write came after the transaction's function has ended: await everything that uses the transaction"
@@ -44,13 +45,26 @@ class BaseTransaction(Generic[D]):
         self._has_late_write = False
 
     @checked
-    def put(self, bucket: BaseBucket[D, V], key: Key, value: V, *, ttl: float | None = None, keep_ttl: bool = False) -> None:
+    def put(
+        self, bucket: BaseBucket[D, V], key: Key, value: V, *, ttl: float | None = None, keep_ttl: bool = OMITTED,
+        metadata: Mapping[str, str] | None = None,
+    ) -> None:
+        """Replaces the value. As in update, one that the transaction has read keeps its metadata and expiry by default."""
         fields = bucket._scope.for_rewriting().value_fields(value)
         address = _address(bucket, key)
+        found = self._reads[address].siblings if address in self._reads else []
+        if keep_ttl is OMITTED:
+            keep_ttl = bool(found) and ttl is None
         expiry = expiry_fields(ttl, keep_ttl=keep_ttl)
-        if keep_ttl and address in self._writes:  # members see only the last write, and would keep the stored expiry
+        kept_metadata: object = found[0].metadata if found else {}
+        if address in self._writes:  # members see only the last write, and would keep the stored expiry
             kind, earlier = self._writes[address]
-            expiry = expiry_fields(ttl) if kind == "delete" else earlier
+            kept_metadata = earlier.get("metadata", {}) if found else {}
+            if keep_ttl and kind == "delete":
+                expiry = expiry_fields(ttl)
+            elif keep_ttl:
+                expiry = {name: earlier[name] for name in ("ttl", "expiry", "keep_ttl") if name in earlier}
+        fields["metadata"] = kept_metadata if metadata is None else metadata_of(query_string(metadata))
         self._write(address, "put", expiry | fields)
 
     @checked
@@ -71,24 +85,40 @@ class BaseTransaction(Generic[D]):
             raise ValueError("a patch must be the only write of its key in a transaction")
         self._writes[address] = (kind, fields)
 
-    def _get(self, bucket: BaseBucket[D, V], key: Key) -> Steps[V | None]:
+    def _get_many(self, bucket: BaseBucket[D, V], keys: list[Key]) -> Steps[list[V | None]]:
         scope = bucket._scope.for_rewriting()
-        address = _address(bucket, key)
-        if address in self._writes:
-            kind, fields = self._writes[address]
-            if kind == "patch":
-                raise ValueError("a transaction can't read a key that it has patched")
-            return decode(scope.codec, key, bytes_field(fields, "value")) if kind == "put" else None
-        if address not in self._reads:
-            self._reads_in_flight += 1
-            try:
-                yield from scope.require_strict(self._call, "a transaction")
-                entry = yield from scope.read(self._call, key)
-            finally:
-                self._reads_in_flight -= 1
-            self._reads.setdefault(address, entry)  # of concurrent reads, the first counts
-        siblings = self._reads[address].siblings
-        return decode(scope.codec, key, siblings[0].data) if siblings else None
+        addresses = [_address(bucket, key) for key in keys]
+        written = {address: self._written(address) for address in addresses if address in self._writes}
+        unread = {address: key for address, key in zip(addresses, keys) if address not in written and address not in self._reads}
+        if unread:
+            for address, entry in zip(unread, (yield from self._read(scope, list(unread.values())))):
+                self._reads.setdefault(address, entry)  # of concurrent reads, the first counts
+        values: list[V | None] = []
+        for address, key in zip(addresses, keys):
+            data = written[address] if address in written else next((s.data for s in self._reads[address].siblings), None)
+            values.append(None if data is None else decode(scope.codec, key, data))
+        return values
+
+    def _written(self, address: _Address) -> bytes | None:
+        kind, fields = self._writes[address]
+        if kind == "patch":
+            raise ValueError("a transaction can't read a key that it has patched")
+        return bytes_field(fields, "value") if kind == "put" else None
+
+    def _read(self, scope: Scope[V], keys: list[Key]) -> Steps[list[Entry[V]]]:
+        self._reads_in_flight += 1
+        try:
+            yield from scope.require_strict(self._call, "a transaction")
+            if len(keys) == 1:
+                return [(yield from scope.read(self._call, keys[0]))]
+            call = Call(scope.cluster, self._call.timeout)  # a batch restarts its call, which must not prolong the transaction
+            results = yield from scope.read_many(call, keys, scope.read_query)
+        finally:
+            self._reads_in_flight -= 1
+        for result in results:
+            if isinstance(result, RingdError):
+                raise result
+        return cast(list[Entry[V]], results)
 
     def _run(self, function: Callable[[Any], object]) -> Steps[Any]:
         """Calls the function. Fails if a task that it has left running still writes, because the writes are then incomplete."""
@@ -125,16 +155,24 @@ class Transaction(BaseTransaction[Blocking]):
     @checked
     def get(self, bucket: BaseBucket[Blocking, V], key: Key) -> V | None:
         """Returns the key's value after the transaction's own writes, or None."""
-        steps = self._get(bucket, key)
-        return bucket._driver.run(steps)
+        return self.get_many(bucket, [key])[0]
+
+    @checked
+    def get_many(self, bucket: BaseBucket[Blocking, V], keys: Iterable[Key]) -> list[V | None]:
+        """Is like get for each key, and reads them together."""
+        return bucket._driver.run(self._get_many(bucket, list(keys)))
 
 
 class AsyncTransaction(BaseTransaction[Async]):
     @checked
     async def get(self, bucket: BaseBucket[Async, V], key: Key) -> V | None:
         """Returns the key's value after the transaction's own writes, or None."""
-        steps = self._get(bucket, key)
-        return await bucket._driver.run(steps)
+        return (await self.get_many(bucket, [key]))[0]
+
+    @checked
+    async def get_many(self, bucket: BaseBucket[Async, V], keys: Iterable[Key]) -> list[V | None]:
+        """Is like get for each key, and reads them together."""
+        return await bucket._driver.run(self._get_many(bucket, list(keys)))
 
 
 def transact(call: Call, begin: type[BaseTransaction[Any]], function: Callable[[Any], object]) -> Steps[Any]:

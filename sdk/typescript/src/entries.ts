@@ -113,16 +113,19 @@ export function versionOf({ headers }: Response): bigint {
   return BigInt(headers['ringd-version'] ?? 0);
 }
 
+export function metadataOf(header?: string): Record<string, string> {
+  return header ? Object.fromEntries(new URLSearchParams(header)) : {};
+}
+
 export function siblingsOfResponse(response: Response): Sibling[] {
   const { status, headers, body } = response;
   if (status === 404) return [];
   if (status === 300) return siblingsOf(parseJson(body));
-  const metadata = headers['ringd-metadata'];
   return [
     {
       data: body,
       contentType: headers['content-type'] ?? '',
-      metadata: metadata ? Object.fromEntries(new URLSearchParams(metadata)) : {},
+      metadata: metadataOf(headers['ringd-metadata']),
       expiresAt: timeOf(headers['ringd-expiry']),
       version: versionOf(response),
     },

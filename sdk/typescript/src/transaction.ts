@@ -2,19 +2,21 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { checked } from './arguments.js';
 import { Attempts } from './attempts.js';
+import { errorIn } from './batches.js';
 import { Bucket } from './bucket.js';
-import type { Call } from './call.js';
-import { decode, EXPIRY_OPTIONS, type Expiry, expiryFields, type Key, type Query, toBase64 } from './encoding.js';
-import type { Sibling } from './entries.js';
+import { Call } from './call.js';
+import { decode, EXPIRY_OPTIONS, type Expiry, expiryFields, type Key, type Query, queryString, toBase64 } from './encoding.js';
+import { type Entry, metadataOf, type Sibling } from './entries.js';
 import { ConditionFailed, Conflict } from './errors.js';
 import { parseJson, toJson } from './json.js';
 import { type AnyPatch, patchDocument } from './patch.js';
+import type { PutOptions, Scope } from './scope.js';
 
 const LATE_WRITE = "a write came after the transaction's function has ended: await everything that uses the transaction";
 
 interface Write {
   kind: 'put' | 'delete' | 'patch';
-  fields: { value_b64?: string };
+  fields: { value_b64?: string; metadata?: Record<string, string> };
 }
 
 /** Reads and writes of strict keys. The writes are only collected, so they are never awaited. */
@@ -51,27 +53,49 @@ export class Transaction {
   /** Returns the key's value after the transaction's own writes, if it has one. */
   @checked('bucket', 'key')
   async get<V>(bucket: Bucket<V>, key: Key): Promise<V | undefined> {
-    const scope = Bucket.scopeOf(bucket);
-    const address = addressOf(bucket, key);
-    const write = this.#writes.get(address);
-    if (write?.kind === 'patch') throw new TypeError("a transaction can't read a key that it has patched");
-    if (write?.kind === 'delete') return undefined;
-    if (write) return decode(scope.codec, key, Buffer.from(write.fields.value_b64 ?? '', 'base64'));
-    if (!this.#reads.has(address)) {
-      const reading = scope.requireStrict(this.#call, 'a transaction').then(() => scope.read(this.#call, key));
-      this.#readsInFlight.add(reading);
-      const { siblings } = await reading.finally(() => this.#readsInFlight.delete(reading));
-      if (!this.#reads.has(address)) this.#reads.set(address, siblings[0]); // of concurrent reads, the first counts
-    }
-    const found = this.#reads.get(address);
-    return found && decode(scope.codec, key, found.data);
+    const [value] = await this.getMany(bucket, [key]);
+    return value;
   }
 
-  @checked('bucket', 'key', 'value', EXPIRY_OPTIONS)
-  put<V>(bucket: Bucket<V>, key: Key, value: NoInfer<V>, expiry: Expiry = {}): void {
+  /** Is like get for each key, and reads them together. */
+  @checked('bucket', 'keys')
+  async getMany<V>(bucket: Bucket<V>, keys: readonly Key[]): Promise<(V | undefined)[]> {
+    const scope = Bucket.scopeOf(bucket);
+    const addresses = keys.map((key) => addressOf(bucket, key));
+    const written = new Map<string, Buffer | undefined>();
+    const unread = new Map<string, Key>();
+    for (const [i, address] of addresses.entries()) {
+      const write = this.#writes.get(address);
+      if (write?.kind === 'patch') throw new TypeError("a transaction can't read a key that it has patched");
+      if (write) written.set(address, write.kind === 'put' ? Buffer.from(write.fields.value_b64 ?? '', 'base64') : undefined);
+      else if (!this.#reads.has(address)) unread.set(address, keys[i]);
+    }
+    if (unread.size > 0) {
+      const reading = this.#read(scope, [...unread.values()]);
+      this.#readsInFlight.add(reading);
+      const entries = await reading.finally(() => this.#readsInFlight.delete(reading));
+      for (const [i, address] of [...unread.keys()].entries()) {
+        if (!this.#reads.has(address)) this.#reads.set(address, entries[i].siblings[0]); // of concurrent reads, the first counts
+      }
+    }
+    return addresses.map((address, i) => {
+      const data = written.has(address) ? written.get(address) : this.#reads.get(address)?.data;
+      return data && decode(scope.codec, keys[i], data);
+    });
+  }
+
+  /** Replaces the value. As in update, one that the transaction has read keeps its metadata and expiry by default. */
+  @checked('bucket', 'key', 'value', [...EXPIRY_OPTIONS, 'metadata'])
+  put<V>(bucket: Bucket<V>, key: Key, value: NoInfer<V>, options: Expiry & Pick<PutOptions, 'metadata'> = {}): void {
     const address = addressOf(bucket, key);
     const read = this.#reads.get(address);
-    const fields = { ...this.#expiryFields(address, expiry), ...Bucket.scopeOf(bucket).valueFields(value, read && [read]) };
+    const { ttlMs, expiresAt, keepTtl = read && ttlMs === undefined && !expiresAt, metadata } = options;
+    const keptMetadata = read && (this.#writes.get(address)?.fields ?? read).metadata;
+    const fields = {
+      ...this.#expiryFields(address, { ttlMs, expiresAt, keepTtl }),
+      ...Bucket.scopeOf(bucket).valueFields(value, read && [read]),
+      metadata: metadata ? metadataOf(queryString(metadata)) : keptMetadata,
+    };
     this.#write(address, { kind: 'put', fields });
   }
 
@@ -88,12 +112,22 @@ export class Transaction {
     this.#write(addressOf(bucket, key), { kind: 'patch', fields });
   }
 
+  async #read<V>(scope: Scope<V>, keys: Key[]): Promise<Entry<V>[]> {
+    await scope.requireStrict(this.#call, 'a transaction');
+    if (keys.length === 1) return [await scope.read(this.#call, keys[0])];
+    const call = new Call(scope.cluster, this.#call.timeoutMs); // a batch restarts its call, which must not prolong the transaction
+    const results = await scope.readMany(call, keys, scope.readQuery);
+    const failure = results.find(errorIn);
+    if (failure) throw failure;
+    return results as Entry<V>[];
+  }
+
   /** Members see only the last write of a key, so they can't keep the expiry that an earlier one has set. */
   #expiryFields(address: string, expiry: Expiry): Query {
     const earlier = this.#writes.get(address);
     if (!expiry.keepTtl || !earlier) return expiryFields(expiry);
     if (earlier.kind === 'delete') return expiryFields({ ...expiry, keepTtl: false });
-    const { value_b64: _, ...attributes } = earlier.fields;
+    const { value_b64: _, metadata: __, ...attributes } = earlier.fields;
     return attributes;
   }
 
