@@ -1,6 +1,8 @@
 """The conformance cases of what a web application does besides reading and writing keys."""
 
+import json
 import math
+import os
 import uuid
 from datetime import datetime, timezone
 from typing import Any
@@ -9,7 +11,7 @@ import ringd
 
 from .case import REFUSED, Case, concurrently
 from .cluster import WITHIN
-from .network import Exchange, forward, lose_answer
+from .network import Exchange, Fate, forward, lose_answer, problem
 
 
 class Applications(Case):
@@ -35,6 +37,38 @@ class Applications(Case):
         self.assertEqual(self.all_pages("query_page", "age", lt=9, limit=2), [[0, 0], [0, 1], [1]])
         self.assertEqual(self.all_pages("query_page", "age", key_prefix="k", reverse=True, limit=3), [[1, 1, 0], [0, 0]])
         self.assertEqual(self.all_pages("query_page", "age", equal=[]), [[]])
+
+    def test_set_has_pages(self) -> None:
+        for tags in self.bucket("set").set("k"), self.bucket("map").map("k").set("tags"):
+            tags.add("a", "b", "c")
+            first = tags.members_page(limit=2)
+            pages = first, tags.members_page(cursor=first.cursor)
+            items = [page["items"] if isinstance(page, dict) else page.items for page in pages]
+            self.assertEqual((items, pages[1].cursor), ([["a", "b"], ["c"]], None))
+
+    def test_buckets_of_a_type_are_listed(self) -> None:
+        name = "t" + self.name
+        self.assertRaises(ringd.NotFound, lambda: list(self.db.buckets(type=name)))
+        self.db.declare_type(name)
+        self.assertEqual(list(self.db.buckets(type=name)), [])
+        for bucket in b"a", b"b\n", b"\xff":
+            self.db.bucket(bucket, type=name).put_many([(str(i), i) for i in range(20)])
+        self.assertCountEqual(map(os.fsencode, self.db.buckets(type=name)), [b"a", b"b\n", b"\xff"])
+
+    def test_broken_listing_of_buckets_repeats_no_name(self) -> None:
+        def listing(*lines: object) -> Fate:
+            text = "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + "".join(json.dumps(line) + "\n" for line in lines)
+            return lambda exchange: exchange.client.sendall(text.encode())
+
+        self.network.plan(
+            "GET",
+            listing({"bucket": "a"}, {"cursor": "one"}, {"bucket": "b"}),
+            listing({"bucket": "b"}, {"cursor": "two"}, problem("unavailable")),
+            listing({"bucket": "c"}, {"end": True}),
+        )
+        self.assertEqual(list(self.db.buckets()), ["a", "b", "c"])
+        queries = [exchange.head.split()[1].partition("?")[2] for exchange in self.network.exchanges]
+        self.assertEqual(queries, ["", "cursor=one", "cursor=two"])
 
     def test_page_is_full_although_members_send_less(self) -> None:
         bucket = self.bucket("watched")

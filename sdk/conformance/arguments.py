@@ -102,6 +102,7 @@ METHODS: dict[str, dict[str, Method]] = {
         "declare_type": Method({"name": KEY}, TYPE_OPTIONS),
         "update_type": Method({"name": KEY}, TYPE_OPTIONS | {"only_if": Kind("dict")}),
         "wait_for_index": Method({"type": TEXT, "index": TEXT}, {"timeout": TIMEOUT}),
+        "buckets": Method({}, {"type": TEXT}),
         "ping": Method({}, {"timeout": TIMEOUT}),
         "transaction": Method({"function": FUNCTION}, {"timeout": TIMEOUT}),
         "call": Method(
@@ -138,7 +139,10 @@ METHODS: dict[str, dict[str, Method]] = {
         "lock": Method({"name": KEY}, {"ttl": PERIOD, "wait": TTL, "holder": TEXT}),
     },
     "counter": {"increment": Method({"by": Kind("int negative")}, {"exactly_once": FLAG, **ONCE}, required=0)},
-    "set": {"add": ELEMENTS, "remove": ELEMENTS, "has": Method({"element": KEY}), "clear": Method()},
+    "set": {
+        "add": ELEMENTS, "remove": ELEMENTS, "has": Method({"element": KEY}), "clear": Method(),
+        "members_page": Method({}, {"limit": WHOLE, "cursor": TEXT.or_none()}),
+    },
     "register": {"set": Method({"value": KEY})},
     "flag": {"set": Method({"enabled": FLAG})},
     "hll": {"add": ELEMENTS},

@@ -166,7 +166,7 @@ _CHECKS: dict[str, Check] = {
     **dict.fromkeys(["merge", "on_position"], _optional(_FUNCTION)),
     **dict.fromkeys(["lock.ttl", "group.ttl", "attempt_timeout", "__init__.timeout"], _PERIOD),
     **dict.fromkeys(["value", "argument", "patch"], _anything),  # the codec, or patch_document, checks them
-    **dict.fromkeys(["pool_size", "keys_page.limit", "range_page.limit", "query_page.limit"], _POSITIVE),
+    **dict.fromkeys(["pool_size", "keys_page.limit", "range_page.limit", "query_page.limit", "members_page.limit"], _POSITIVE),
     "addresses": _addresses,
     "bucket": _object_with("a bucket", "put_many"),
     "by": _kind("an int", int),

@@ -23,14 +23,12 @@ from ._lock import AsyncLock, Lock
 from ._methods import D, Driven, awaited, iteration, operation
 from ._patch import AnyPatch, patch_document
 from ._query import query_parameters, with_comparison
-from ._scope import Scope, condition_headers
+from ._scope import PAGE_DEFAULT, Scope, condition_headers
 from ._steps import Invoke, Items, Steps
 from ._streams import follow_feed
 from ._update import Deletion
 
 Term: TypeAlias = str | float | Decimal
-
-PAGE_DEFAULT = 100
 
 
 class BaseBucket(Driven[D], Generic[D, V]):
@@ -236,7 +234,7 @@ class BaseBucket(Driven[D], Generic[D, V]):
     ) -> Steps[Page[str]]:
         """Returns a page of what keys would yield: the first, or the one at a cursor."""
         request = self._listing("range", prefix=prefix, start=start, after=after, end=end, reverse=reverse)
-        return self._scope.page(request, lambda item: text_field(item, "key"), limit, cursor)
+        return self._scope.page(request, "items", lambda item: text_field(item, "key"), limit, cursor)
 
     @operation
     def range_page(
@@ -245,7 +243,7 @@ class BaseBucket(Driven[D], Generic[D, V]):
     ) -> Steps[Page[Entry[V]]]:
         """Like keys_page, but with the values."""
         request = self._listing("range", prefix=prefix, start=start, after=after, end=end, reverse=reverse, values=True)
-        return self._scope.page(request, self._scope.entry, limit, cursor)
+        return self._scope.page(request, "items", self._scope.entry, limit, cursor)
 
     @operation
     def query_page(
@@ -256,7 +254,7 @@ class BaseBucket(Driven[D], Generic[D, V]):
         """Returns a page of what query would yield: the first, or the one at a cursor."""
         condition = query_parameters(index, equal, prefix, gte, gt, lte, lt, as_text, key_prefix)
         request = yield from with_comparison(self._scope, self._listing("query", reverse=reverse, values=True, **condition))
-        return (yield from self._scope.page(request, self._scope.entry, 0 if equal == [] else limit, cursor))
+        return (yield from self._scope.page(request, "items", self._scope.entry, 0 if equal == [] else limit, cursor))
 
     @operation
     def count(self, *, prefix: Key = OMITTED, estimate: bool = False, timeout: float | None = None) -> Steps[int]:

@@ -20,7 +20,7 @@ from ._json import to_json
 from ._methods import D, Driven, awaited, iteration, operation
 from ._scope import Quorums, Scope
 from ._steps import Items, Steps, T
-from ._streams import TopicEvent, follow_topic
+from ._streams import TopicEvent, follow_topic, list_buckets
 from ._tls import File, TlsFiles
 from ._transaction import AsyncTransaction, Transaction, transact
 
@@ -98,6 +98,11 @@ class BaseClient(Driven[D]):
     ) -> BaseBucket[Any, Any]:
         """Returns a bucket, without a request. merge makes one value of the siblings that concurrent writes leave."""
         return self._bucket_class(self._driver, Scope(self._cluster, type, name, codec, merge, quorums or Quorums(), timeout))
+
+    @iteration
+    def buckets(self, *, type: str = "default") -> Items[str]:
+        """Iterates over the names of a bucket type's buckets that have keys, in no order."""
+        yield from list_buckets(Call(self._cluster), type)
 
     @operation
     def ping(self, *, timeout: float | None = None) -> Steps[None]:

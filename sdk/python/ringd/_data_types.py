@@ -7,10 +7,11 @@ from ._arguments import checked
 from ._attempts import Attempts, Retry
 from ._call import Call, Request
 from ._encoding import Key, escape, text_field, to_base64, to_bytes
+from ._entries import Page
 from ._errors import InvalidRequest
 from ._json import to_json
 from ._methods import D, Driven, iteration, operation
-from ._scope import Scope
+from ._scope import PAGE_DEFAULT, Scope
 from ._steps import Items, Steps
 
 # The data type of an entry, by the field that has its value.
@@ -123,7 +124,15 @@ class Set(DataType[D]):
 
     @iteration
     def members(self) -> Items[str]:
-        return self._scope.pages(self._request(), "entries", lambda entry: text_field(self._of_kind("set", entry), "element"))
+        return self._scope.pages(self._request(), "entries", self._element)
+
+    @operation
+    def members_page(self, *, limit: int = PAGE_DEFAULT, cursor: str | None = None) -> Steps[Page[str]]:
+        """Returns a page of what members would yield: the first, or the one at a cursor."""
+        return self._scope.page(self._request(), "entries", self._element, limit, cursor)
+
+    def _element(self, entry: dict[str, Any]) -> str:
+        return text_field(self._of_kind("set", entry), "element")
 
 
 class Register(DataType[D]):

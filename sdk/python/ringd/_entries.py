@@ -79,7 +79,7 @@ class Written:
 
 @dataclass(frozen=True)
 class Page(Generic[T]):
-    """A part of a listing, a range or a query."""
+    """A part of a listing, a range, a query or a set."""
 
     items: list[T]
     cursor: str | None

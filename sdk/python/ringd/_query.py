@@ -43,6 +43,6 @@ def with_comparison(scope: Scope[V], request: Request) -> Steps[Request]:
 def _matches_numbers(scope: Scope[V], request: Request) -> Steps[bool]:
     probe = replace(request, path=f"{scope.path}/query", query={**request.query, "values": None})
     with suppress(InvalidRequest):  # the bounds may be in order only as texts. The query itself reports other mistakes
-        page = yield from scope.page(probe, bool, 1, None)
+        page = yield from scope.page(probe, "items", bool, 1, None)
         return bool(page.items)
     return False

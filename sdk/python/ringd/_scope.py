@@ -16,6 +16,7 @@ from ._errors import ConditionFailed, Conflict, InvalidRequest, MaybeApplied, No
 from ._steps import Emit, Items, Response, Steps, T
 
 TYPE_CACHED_FOR = 60  # seconds
+PAGE_DEFAULT = 100
 PAGE_MAX = 1000  # members allow no more
 USE_STRICT = "use a type that is created with declare_type(NAME, strict=True)"
 
@@ -238,11 +239,11 @@ class Scope(Generic[V]):
             if limit is not None:
                 limit -= len(page.items)
 
-    def page(self, request: Request, convert: Callable[[Any], T], limit: int, cursor: str | None) -> Steps[Page[T]]:
+    def page(self, request: Request, field: str, convert: Callable[[Any], T], limit: int, cursor: str | None) -> Steps[Page[T]]:
         """Returns limit items, or fewer at the end. A member's pages may be shorter, so it may take several."""
         items: list[T] = []
         while len(items) < limit:
-            page = yield from self._read_page(request, "items", limit - len(items), cursor or None)
+            page = yield from self._read_page(request, field, limit - len(items), cursor or None)
             items += map(convert, page.items)
             cursor = page.cursor
             if not cursor:

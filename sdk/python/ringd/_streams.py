@@ -1,4 +1,4 @@
-"""Feeds and subscriptions: server-sent events that continue at another member when one fails."""
+"""Feeds, subscriptions and listings: streams that continue at another member when one fails."""
 
 import json
 import time
@@ -14,9 +14,10 @@ from ._errors import RingdError, Unavailable, error_of_problem
 from ._scope import Scope
 from ._steps import Emit, Invoke, Items, Receive, Steps
 
-# In seconds. Members send a keep-alive every 15 in a feed, and every 5 in a subscription.
+# In seconds. Members send a keep-alive every 15 in a feed, and every 5 in a subscription or a listing.
 FEED_SILENCE_MAX = 20
 TOPIC_SILENCE_MAX = 10
+LISTING_SILENCE_MAX = 10
 STABLE_AFTER = 1  # a stream that has lasted so long gets a new timeout for reconnecting
 
 
@@ -101,3 +102,32 @@ def follow_topic(call: Call, pattern: Key, queue: str | None) -> Items[TopicEven
         elif name == "subscribed" and not events.request.headers:
             events.request.headers = {"Last-Event-ID": event_id}  # later connections then begin with a gap
             yield Emit(TopicEvent("subscribed"))
+
+
+def list_buckets(call: Call, type: str) -> Items[str]:
+    """Emits names only once a cursor follows them. Otherwise they would come again after a broken connection."""
+    request = Request("GET", f"/v1/types/{escape(type)}/buckets", slow_by=LISTING_SILENCE_MAX, silence_max=LISTING_SILENCE_MAX)
+    cursor = None
+    while True:
+        yield from call.read(replace(request, query={"cursor": cursor}))
+        error: RingdError = Unavailable("the listing keeps breaking")
+        names: list[str] = []
+        rest = b""
+        while chunk := (yield Receive()):
+            *lines, rest = (rest + chunk).split(b"\n")
+            for line in map(json.loads, lines):
+                if "error" in line:
+                    error = error_of_problem(line["error"])
+                elif "cursor" not in line and "end" not in line:
+                    names.append(text_field(line, "bucket"))
+                else:
+                    for name in names:
+                        yield Emit(name)
+                    names.clear()
+                    if "end" in line:
+                        return
+                    if line["cursor"] != cursor:
+                        call.restart()
+                    cursor = line["cursor"]
+        if not isinstance(error, Unavailable) or not (yield from call.back_off()):
+            raise error

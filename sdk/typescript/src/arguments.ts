@@ -158,7 +158,7 @@ const CHECKS: Record<string, Check> = {
     'precision requestRate bytesMax',
     number('an integer of 0 or more', (n) => Number.isInteger(n) && n >= 0),
   ),
-  ...each('nodes poolSize keysPage.limit rangePage.limit queryPage.limit', POSITIVE),
+  ...each('nodes poolSize keysPage.limit rangePage.limit queryPage.limit membersPage.limit', POSITIVE),
   addresses: (name, value) => (typeof value === 'string' ? value.split(',') : listOf(TEXT)(name, value)),
   amount: kind('a finite number', (value) => Number.isFinite(value) || typeof value === 'bigint'),
   argument: VALUE,

@@ -20,7 +20,6 @@ type Updater<V> = (value: V | undefined) => V | typeof DELETE | undefined | Prom
 /** A Date means the text that put stores for it. */
 type Term = string | number | bigint | boolean | Date;
 
-const PAGE_DEFAULT = 100;
 const RANGE_OPTIONS = ['prefix', 'start', 'after', 'end', 'reverse', 'limit'];
 const CONDITIONS = ['equal', 'prefix', 'gte', 'gt', 'lte', 'lt', 'asText', 'keyPrefix'];
 
@@ -251,23 +250,23 @@ export class Bucket<V> {
 
   /** Returns a page of what keys would yield: the first, or the one at a cursor. */
   @checked([...RANGE_OPTIONS, 'cursor'])
-  async keysPage({ limit = PAGE_DEFAULT, cursor, ...bounds }: RangeOptions & PageOptions = {}): Promise<Page<Key>> {
-    const page = await this.#scope.page(this.#listing('range', bounds), limit, cursor ?? undefined);
+  async keysPage({ limit, cursor, ...bounds }: RangeOptions & PageOptions = {}): Promise<Page<Key>> {
+    const page = await this.#page(this.#listing('range', bounds), limit, cursor);
     return { ...page, items: page.items.map((entry) => entry.key) };
   }
 
   /** Like keysPage, but with the values. */
   @checked([...RANGE_OPTIONS, 'cursor'])
-  async rangePage({ limit = PAGE_DEFAULT, cursor, ...bounds }: RangeOptions & PageOptions = {}): Promise<Page<Entry<V>>> {
-    return this.#scope.page(this.#listing('range', { ...bounds, values: true }), limit, cursor ?? undefined);
+  async rangePage({ limit, cursor, ...bounds }: RangeOptions & PageOptions = {}): Promise<Page<Entry<V>>> {
+    return this.#page(this.#listing('range', { ...bounds, values: true }), limit, cursor);
   }
 
   /** Returns a page of what query would yield: the first, or the one at a cursor. */
   @checked('index', [...CONDITIONS, 'reverse', 'limit', 'cursor'])
   async queryPage(index: string, options: QueryOptions & PageOptions = {}): Promise<Page<Entry<V>>> {
-    const { limit = PAGE_DEFAULT, cursor, ...condition } = options;
+    const { limit, cursor, ...condition } = options;
     const request = await withComparison(this.#scope, this.#listing('query', { ...queryOf(index, condition), values: true }));
-    return this.#scope.page(request, matchesNothing(options) ? 0 : limit, cursor ?? undefined);
+    return this.#page(request, matchesNothing(options) ? 0 : limit, cursor);
   }
 
   /** Returns the number of keys. Without estimate, members read every one, so a large bucket needs a longer timeout. */
@@ -302,6 +301,11 @@ export class Bucket<V> {
   async *#list(request: Request, limit?: number): AsyncGenerator<Entry<V>, void> {
     const scope = this.#scope;
     for await (const item of scope.pages<EntryDocument>(request, 'items', limit)) yield scope.entry(item);
+  }
+
+  async #page(request: Request, limit?: number, cursor?: string | null): Promise<Page<Entry<V>>> {
+    const page = await this.#scope.page<EntryDocument>(request, 'items', limit, cursor);
+    return { ...page, items: page.items.map((item) => this.#scope.entry(item)) };
   }
 
   #listing(route: string, parameters: Query): Request {

@@ -7,7 +7,7 @@ import { type ClientOptions, Cluster } from './cluster.js';
 import { duration, type Key, percentEncode, toBytes } from './encoding.js';
 import { parseJson, toJson } from './json.js';
 import { type BucketOptions, Scope } from './scope.js';
-import { followTopic, type SubscribeOptions, type TopicEvent } from './streams.js';
+import { followTopic, listBuckets, type SubscribeOptions, type TopicEvent } from './streams.js';
 import { Transaction } from './transaction.js';
 
 const CLIENT_OPTIONS = ['user', 'password', 'caFile', 'certFile', 'keyFile', 'timeoutMs', 'attemptTimeoutMs', 'poolSize'];
@@ -38,6 +38,12 @@ export class Client {
   @checked('name', ['type', 'codec', 'merge', 'quorums', 'timeoutMs'])
   bucket<V = unknown>(name: Key, options: BucketOptions<V> = {}): Bucket<V> {
     return new Bucket(new Scope(this.#cluster, name, options));
+  }
+
+  /** Iterates over the names of a bucket type's buckets that have keys, in no order. */
+  @checked(['type'])
+  async *buckets({ type = 'default' }: { type?: string } = {}): AsyncGenerator<Key, void> {
+    yield* listBuckets(new Call(this.#cluster), type);
   }
 
   /** Throws unless a member serves, and accepts the login. */

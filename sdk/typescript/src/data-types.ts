@@ -1,8 +1,10 @@
 // Counters, sets, maps, registers, flags and HyperLogLogs: values whose concurrent changes merge.
 import { checked } from './arguments.js';
 import { Attempts, type Idempotency, type Retry } from './attempts.js';
+import type { PageOptions } from './bucket.js';
 import type { Call, Request } from './call.js';
 import { type BytesField, bytesOf, type Key, keyOf, percentEncode, type Query, toBase64, toBytes } from './encoding.js';
+import type { Page } from './entries.js';
 import { InvalidRequest } from './errors.js';
 import { toJson } from './json.js';
 import type { Scope } from './scope.js';
@@ -19,7 +21,7 @@ interface Item extends BytesField<'element' | 'register'> {
   cardinality?: number;
 }
 
-interface Page {
+interface Fetched {
   entries: Item[];
   count: number;
   context?: string;
@@ -56,12 +58,17 @@ class DataType {
     return { method: 'GET', path: this.path(), query: { ...this.scope.readQuery, ...this.fieldQuery(), ...query } };
   }
 
-  protected fetch(query?: Query, call = this.scope.call()): Promise<Page> {
+  protected fetch(query?: Query, call = this.scope.call()): Promise<Fetched> {
     return call.readJson(this.#request(query));
   }
 
   protected async *items(kind: Kind): AsyncGenerator<Item, void> {
     for await (const item of this.scope.pages<Item>(this.#request(), 'entries')) yield this.#ofKind(kind, item);
+  }
+
+  protected async page(kind: Kind, { limit, cursor }: PageOptions): Promise<Page<Item>> {
+    const page = await this.scope.page<Item>(this.#request(), 'entries', limit, cursor);
+    return { ...page, items: page.items.map((item) => this.#ofKind(kind, item)) };
   }
 
   protected async onlyItem(kind: Kind): Promise<Item | undefined> {
@@ -162,6 +169,13 @@ export class DataSet extends DataType {
 
   async *members(): AsyncGenerator<Key, void> {
     for await (const item of this.items('set')) yield keyOf(item.element, item.element_b64);
+  }
+
+  /** Returns a page of what members would yield: the first, or the one at a cursor. */
+  @checked(['limit', 'cursor'])
+  async membersPage(options: PageOptions = {}): Promise<Page<Key>> {
+    const page = await this.page('set', options);
+    return { ...page, items: page.items.map((item) => keyOf(item.element, item.element_b64)) };
   }
 }
 

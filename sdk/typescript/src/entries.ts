@@ -81,7 +81,7 @@ export interface Written {
   version: bigint;
 }
 
-/** A part of a listing, a range or a query. */
+/** A part of a listing, a range, a query or a set. */
 export interface Page<T> {
   items: T[];
   /** Pass it to the same call for the next page. It is safe in a URL. Only the last page has none, and may be empty. */

@@ -32,7 +32,7 @@ function isText(bound: unknown): bound is Key {
 async function matchesNumbers<V>(scope: Scope<V>, request: Request): Promise<boolean> {
   const probe = { ...request, path: `${scope.path}/query`, query: { ...request.query, values: undefined } };
   try {
-    const { items } = await scope.page(probe, 1);
+    const { items } = await scope.page(probe, 'items', 1);
     return items.length > 0;
   } catch (error) {
     // The bounds may be in order only as texts. The query itself reports other mistakes.

@@ -35,6 +35,7 @@ import { parseJson } from './json.js';
 import type { Response } from './member.js';
 
 const TYPE_CACHED_FOR_MS = 60_000;
+const PAGE_DEFAULT = 100;
 /** Members allow no more. */
 const PAGE_MAX = 1000;
 const USE_STRICT = 'use a type that is created with declareType(NAME, { strict: true })';
@@ -319,13 +320,13 @@ export class Scope<V> {
     }
   }
 
-  /** Returns limit entries, or fewer at the end. A member's pages may be shorter, so it may take several. */
-  async page(request: Request, limit: number, from?: string): Promise<Page<Entry<V>>> {
-    const items: Entry<V>[] = [];
+  /** Returns limit items, or fewer at the end. A member's pages may be shorter, so it may take several. */
+  async page<T>(request: Request, field: 'items' | 'entries', limit = PAGE_DEFAULT, from?: string | null): Promise<Page<T>> {
+    const items: T[] = [];
     let cursor = from || undefined;
     while (items.length < limit) {
-      const page = await this.#readPage<EntryDocument>(request, 'items', limit - items.length, cursor);
-      items.push(...page.items.map((item) => this.entry(item)));
+      const page = await this.#readPage<T>(request, field, limit - items.length, cursor);
+      items.push(...page.items);
       cursor = page.cursor;
       if (!cursor) break;
     }

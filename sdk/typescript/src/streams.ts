@@ -1,14 +1,15 @@
-// Feeds and subscriptions: server-sent events that continue at another member when one fails.
+// Feeds, subscriptions and listings: streams that continue at another member when one fails.
 import type { IncomingMessage } from 'node:http';
 import type { Call, Request } from './call.js';
 import { type BytesField, bytesOf, type Key, keyOf, percentEncode } from './encoding.js';
 import type { Change } from './entries.js';
-import { errorOfProblem, type RingdError, Unavailable } from './errors.js';
+import { errorOfProblem, type Problem, type RingdError, Unavailable } from './errors.js';
 import type { Scope } from './scope.js';
 
-// Members send a keep-alive every 15 seconds in a feed, and every 5 in a subscription.
+// Members send a keep-alive every 15 seconds in a feed, and every 5 in a subscription or a listing.
 const FEED_SILENCE_MAX_MS = 20_000;
 const TOPIC_SILENCE_MAX_MS = 10_000;
+const LISTING_SILENCE_MAX_MS = 10_000;
 /** A stream that has lasted so long gets a new timeout for reconnecting. */
 const STABLE_AFTER_MS = 1000;
 
@@ -71,12 +72,43 @@ export async function* followTopic(call: Call, pattern: Key, options: SubscribeO
   }
 }
 
+/** Yields names only once a cursor follows them. Otherwise they would come again after a broken connection. */
+export async function* listBuckets(call: Call, type: string): AsyncGenerator<Key, void> {
+  const request = {
+    method: 'GET',
+    path: `/v1/types/${percentEncode(type)}/buckets`,
+    slowByMs: LISTING_SILENCE_MAX_MS,
+    isStream: true,
+  };
+  let cursor: string | undefined;
+  for (;;) {
+    const { stream } = await call.read({ ...request, query: { cursor } });
+    let error: RingdError = new Unavailable('the listing keeps breaking');
+    const names: Key[] = [];
+    for await (const text of blocksOf(stream, '\n', LISTING_SILENCE_MAX_MS)) {
+      const line: BytesField<'bucket'> & { cursor?: string; end?: boolean; error?: Problem } = JSON.parse(text);
+      if (line.error) {
+        error = errorOfProblem(line.error);
+      } else if (!line.cursor && !line.end) {
+        names.push(keyOf(line.bucket, line.bucket_b64));
+      } else {
+        yield* names.splice(0);
+        if (line.end) return;
+        if (line.cursor !== cursor) call.restart();
+        cursor = line.cursor;
+      }
+    }
+    if (!(error instanceof Unavailable) || !(await call.backOff())) throw error;
+  }
+}
+
 async function* reconnecting(call: Call, open: () => Request, silenceMaxMs: number): AsyncGenerator<ServerEvent, void> {
   for (;;) {
     const { stream } = await call.read({ ...open(), isStream: true });
     const openedAt = performance.now();
     let error: RingdError = new Unavailable('the stream keeps breaking');
-    for await (const event of eventsOf(stream, silenceMaxMs)) {
+    for await (const block of blocksOf(stream, '\n\n', silenceMaxMs)) {
+      const event: ServerEvent = Object.fromEntries(block.split('\n').map((line) => line.split(/: (.*)/s)));
       if (event.event === 'error') error = errorOfProblem(JSON.parse(event.data).error);
       else yield event;
     }
@@ -85,8 +117,8 @@ async function* reconnecting(call: Call, open: () => Request, silenceMaxMs: numb
   }
 }
 
-/** Yields the events of one connection, until that ends, breaks or goes silent. */
-async function* eventsOf(stream: IncomingMessage, silenceMaxMs: number): AsyncGenerator<ServerEvent, void> {
+/** Yields the blocks of one connection, until that ends, breaks or goes silent. */
+async function* blocksOf(stream: IncomingMessage, separator: string, silenceMaxMs: number): AsyncGenerator<string, void> {
   const chunks = stream.setEncoding('utf8')[Symbol.asyncIterator]();
   let rest = '';
   try {
@@ -95,9 +127,9 @@ async function* eventsOf(stream: IncomingMessage, silenceMaxMs: number): AsyncGe
       const chunk = await chunks.next().catch(() => undefined);
       clearTimeout(silence);
       if (!chunk || chunk.done) return;
-      const blocks = (rest + chunk.value).split('\n\n');
+      const blocks = (rest + chunk.value).split(separator);
       rest = blocks.pop() ?? '';
-      for (const block of blocks) yield Object.fromEntries(block.split('\n').map((line) => line.split(/: (.*)/s)));
+      yield* blocks;
     }
   } finally {
     stream.destroy();
