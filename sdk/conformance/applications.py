@@ -121,7 +121,7 @@ class Applications(Case):
     def test_missing_condition_changes_no_type(self) -> None:
         name = "t" + uuid.uuid4().hex
         self.db.declare_type(name, ttl=7200)
-        slips: list[Any] = [None, {}, {"ttl": None}, {"indexes": []}]
+        slips: list[Any] = [None, {}, {"ttl": None}, {"ttl": []}, {"indexes": []}]
         for slip in slips:
             self.assertRaisesRegex(REFUSED, "leave it out", self.db.update_type, name, ttl=3600, only_if=slip)
         self.db.declare_type(name, ttl=7200)
@@ -137,6 +137,21 @@ class Applications(Case):
 
         self.network.plan("PATCH", let_newer_version_pass)
         self.db.update_type(name, ttl=3600, only_if={"ttl": math.inf})
+        self.db.declare_type(name, ttl=7200)
+
+    def test_one_call_changes_a_ttl_from_any_earlier_one(self) -> None:
+        name = "t" + uuid.uuid4().hex
+        self.db.declare_type(name)
+
+        def let_older_version_pass(exchange: Exchange) -> None:
+            with ringd.Client(self.cluster.addresses, timeout=WITHIN) as older:
+                older.update_type(name, ttl=3600)
+            forward(exchange)
+
+        self.network.plan("PATCH", let_older_version_pass)
+        self.db.update_type(name, ttl=7200, only_if={"ttl": [math.inf, 3600]})
+        self.db.declare_type(name, ttl=7200)
+        self.db.update_type(name, ttl=60, only_if={"ttl": [math.inf, 3600]})
         self.db.declare_type(name, ttl=7200)
 
     def test_counter_keeps_counting_when_its_type_gets_a_ttl(self) -> None:

@@ -26,6 +26,8 @@ def camel_case(name: str) -> str:
 
 
 def milliseconds(seconds: object) -> object:
+    if isinstance(seconds, list):
+        return list(map(milliseconds, seconds))
     return seconds * 1000 if isinstance(seconds, (int, float)) and not isinstance(seconds, bool) else seconds
 
 

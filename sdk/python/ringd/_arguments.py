@@ -82,8 +82,8 @@ def _anything(_: str, value: object) -> object:
     return value
 
 
-def _terms(name: str, value: object) -> object:
-    return _list_of(_TERM)(name, value) if isinstance(value, (list, tuple)) else _TERM(name, value)
+def _one_or_list_of(check: Check) -> Check:
+    return lambda name, value: _list_of(check)(name, value) if isinstance(value, (list, tuple)) else check(name, value)
 
 
 def _pair(name: str, pair: Any) -> object:
@@ -135,7 +135,7 @@ _TYPE_OPTIONS: dict[str, Check] = {
     "indexes": _list_of(_TEXT),
 }
 _TYPE_CONDITIONS = _TYPE_OPTIONS | {
-    "ttl": _not_none(_TTL, "no such condition"),
+    "ttl": _not_empty(_one_or_list_of(_TTL), "no such condition"),
     "indexes": _not_empty(_list_of(_TEXT), "no such condition"),
 }
 
@@ -172,7 +172,7 @@ _CHECKS: dict[str, Check] = {
     "by": _kind("an int", int),
     "codec": _object_with("a Codec", "content_type"),
     "elements": _list_of(_KEY),
-    "equal": _not_none(_terms, "no such filter"),
+    "equal": _not_none(_one_or_list_of(_TERM), "no such filter"),
     "expire.ttl": _TTL,
     "expires_at": _optional(_kind("a datetime", datetime)),
     "function": _FUNCTION,

@@ -3,7 +3,6 @@
 import math
 import time
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from typing import TypeAlias
 
 from ._attempts import Attempts, Retry
@@ -15,6 +14,7 @@ from ._json import to_json
 from ._steps import Steps
 
 TypeOption: TypeAlias = str | float | Sequence[str] | None
+TypeCondition: TypeAlias = TypeOption | Sequence[float]
 
 INDEX_WAIT = 5  # seconds for which one request waits at a member
 
@@ -31,21 +31,34 @@ def declare_type(call: Call, name: str, options: Mapping[str, TypeOption]) -> St
         yield from _send(call, "PATCH", name, {"indexes": indexes})
 
 
-def update_type(call: Call, name: str, options: Mapping[str, TypeOption], only_if: Mapping[str, TypeOption]) -> Steps[None]:
+def update_type(call: Call, name: str, options: Mapping[str, TypeOption], only_if: Mapping[str, TypeCondition]) -> Steps[None]:
     response = yield from call.read(Request("GET", _path_of(name)))
     fixed = {option: response.json()[option] for option in ("data", "strict", "separator", "n")}
     fields = _fields_of(options)
-    condition = _fields_of(only_if)
     # Any user may find out that there is nothing to change. Only an administrator may send the change.
-    if condition and not (yield from _has(call, name, fixed | condition)):
-        return
-    if (yield from _has(call, name, fixed | fields)):
-        return
-    if not condition:
-        yield from _send(call, "PATCH", name, fields)
-        return
-    with suppress(ConditionFailed):
-        yield from _send(call, "PATCH", name, fields | {"only_if": condition})
+    while (condition := (yield from _condition_met(call, name, fixed, only_if))) is not None:
+        if (yield from _has(call, name, fixed | fields)):
+            return
+        try:
+            yield from _send(call, "PATCH", name, fields | {"only_if": condition} if condition else fields)
+            return
+        except ConditionFailed:  # another process came first. The type may now have another of the listed TTLs
+            if not (yield from call.back_off()):
+                raise Conflict("other changes of the bucket type came first until the timeout") from None
+
+
+def _condition_met(
+    call: Call, name: str, fixed: dict[str, object], only_if: Mapping[str, TypeCondition]
+) -> Steps[dict[str, object] | None]:
+    """Returns only_if as members take it, with that one of its TTLs which the type has. Returns None if it does not hold."""
+    if not only_if:
+        return {}
+    ttls = only_if.get("ttl")
+    for ttl in ttls if isinstance(ttls, list) else [ttls]:
+        condition = _fields_of({**only_if, "ttl": ttl})
+        if (yield from _has(call, name, fixed | condition)):
+            return condition
+    return None
 
 
 def wait_for_index(cluster: Cluster, name: str, index: str, timeout: float) -> Steps[None]:
@@ -81,7 +94,7 @@ def _path_of(name: str) -> str:
     return f"/v1/types/{escape(name)}"
 
 
-def _fields_of(options: Mapping[str, TypeOption]) -> dict[str, object]:
+def _fields_of(options: Mapping[str, TypeCondition]) -> dict[str, object]:
     fields: dict[str, object] = {option: value for option, value in options.items() if value is not None}
     for option in "ttl", "request_timeout", "feed_retention":
         seconds = options.get(option)

@@ -11,7 +11,7 @@ from ._asyncio import Async
 from ._attempts import Attempts, Retry
 from ._blocking import Blocking
 from ._bucket import AsyncBucket, BaseBucket, Bucket
-from ._bucket_types import TypeOption, declare_type, update_type, wait_for_index
+from ._bucket_types import TypeCondition, TypeOption, declare_type, update_type, wait_for_index
 from ._call import Call, Request
 from ._cluster import Cluster, origin_of
 from ._discovery import watch
@@ -118,8 +118,11 @@ class BaseClient(Driven[D]):
         return declare_type(Call(self._cluster), name, {**options, "ttl": ttl})
 
     @operation
-    def update_type(self, /, name: str, *, only_if: Mapping[str, TypeOption] = OMITTED, **options: TypeOption) -> Steps[None]:
-        """Changes these options of a bucket type. With only_if, it does so atomically, and only if the type has those options."""
+    def update_type(self, /, name: str, *, only_if: Mapping[str, TypeCondition] = OMITTED, **options: TypeOption) -> Steps[None]:
+        """Changes these options of a bucket type. With only_if, it does so atomically, and only if the type has those options.
+
+        The ttl in only_if may be a list, of which the type needs any one.
+        """
         return update_type(Call(self._cluster), name, options, only_if or {})
 
     @operation

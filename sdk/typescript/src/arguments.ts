@@ -66,6 +66,10 @@ function listOf(check: Check): Check {
   };
 }
 
+function oneOrListOf(check: Check): Check {
+  return (name, value) => (Array.isArray(value) ? listOf(check)(name, value) : check(name, value));
+}
+
 function isKey(value: unknown): boolean {
   return typeof value === 'string' || types.isUint8Array(value);
 }
@@ -110,9 +114,9 @@ function optionsOf(known: readonly string[], method = ''): Check {
 }
 
 function typeCondition(name: string, value: unknown): unknown {
-  const options = optionsOf(TYPE_OPTIONS)(name, value) as Options;
+  const options = optionsOf(TYPE_OPTIONS, 'onlyIf')(name, value) as Options;
   for (const option in options) {
-    const check = option === 'indexes' ? filled : defined;
+    const check = Array.isArray(options[option]) ? filled : defined;
     check(VALUE, 'no such condition')(`${name}.${option}`, options[option]);
   }
   return options;
@@ -127,6 +131,7 @@ const TEXT = kind('a string', (value) => typeof value === 'string');
 const FLAG = kind('true or false', (value) => typeof value === 'boolean');
 const VALUE = kind('a value', (value) => value !== undefined);
 const PERIOD = number('a finite number of milliseconds above 0', (ms) => ms > 0 && ms < Infinity);
+const TTL = number('a number of milliseconds, or Infinity', (ms) => ms > -Infinity);
 const POSITIVE = number('an integer above 0', (n) => Number.isInteger(n) && n > 0);
 const COUNT = kind("a number, or a word such as 'quorum'", (value) => Number.isInteger(value) || typeof value === 'string');
 const RELATIONS: unknown[] = ['==', '>', '>=', '<', '<='];
@@ -167,7 +172,7 @@ const CHECKS: Record<string, Check> = {
   codec: kind('a codec', (value) => 'contentType' in Object(value)),
   cursor: nullable(TEXT),
   elements: listOf(KEY),
-  equal: defined((name, value) => (Array.isArray(value) ? listOf(term)(name, value) : term(name, value)), 'no such filter'),
+  equal: defined(oneOrListOf(term), 'no such filter'),
   expiresAt: kind('a valid Date', (value) => types.isDate(value) && !Number.isNaN(value.getTime())),
   idempotencyKey: kind('a string that is not empty', (value) => typeof value === 'string' && value !== ''),
   indexes: listOf(TEXT),
@@ -177,6 +182,7 @@ const CHECKS: Record<string, Check> = {
   limit: number('an integer of 0 or more', (n) => n >= 0 && Math.floor(n) === n),
   metadata: nullable(metadata),
   onlyIf: filled(typeCondition, 'an unconditional change'),
+  'onlyIf.ttlMs': oneOrListOf(TTL),
   patch: kind('a Patch, an array of operations or an object', (value) => ['Object', 'Array'].includes(kindOf(value))),
   'poll.waitMs': number('a finite number of milliseconds', (ms) => ms >= 0 && ms < Infinity),
   position: nullable(TEXT),
@@ -186,7 +192,7 @@ const CHECKS: Record<string, Check> = {
   relation: kind('==, >, >=, < or <=', (value) => RELATIONS.includes(value)),
   signal: kind('an AbortSignal', (value) => 'aborted' in Object(value)),
   timeoutMs: number('a number of milliseconds above 0', (ms) => ms > 0),
-  ttlMs: number('a number of milliseconds, or Infinity', (ms) => ms > -Infinity),
+  ttlMs: TTL,
   value: VALUE,
   waitMs: number('a number of milliseconds, or Infinity', (ms) => !Number.isNaN(ms)),
 };

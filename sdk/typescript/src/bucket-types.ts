@@ -30,6 +30,11 @@ export interface TypeOptions extends Quorums {
   indexes?: string[];
 }
 
+export interface TypeCondition extends Omit<TypeOptions, 'ttlMs'> {
+  /** Of an array, the type needs any one. */
+  ttlMs?: number | readonly number[];
+}
+
 type Fields = Record<string, unknown>;
 
 interface Progress {
@@ -49,19 +54,32 @@ export async function declareType(call: Call, name: string, options: TypeOptions
   }
 }
 
-export async function updateType(call: Call, name: string, options: TypeOptions, onlyIf?: TypeOptions): Promise<void> {
+export async function updateType(call: Call, name: string, options: TypeOptions, onlyIf?: TypeCondition): Promise<void> {
   const { data, strict, separator, n } = await call.readJson<Fields>({ method: 'GET', path: pathOf(name) });
   const fixed = { data, strict, separator, n };
   const fields = fieldsOf(options);
-  const condition = onlyIf && fieldsOf(onlyIf);
   // Any user may find out that there is nothing to change. Only an administrator may send the change.
-  if (condition && !(await has(call, name, { ...fixed, ...condition }))) return;
-  if (await has(call, name, { ...fixed, ...fields })) return;
-  try {
-    await send(call, 'PATCH', name, { ...fields, only_if: condition });
-  } catch (error) {
-    if (!(condition && error instanceof ConditionFailed)) throw error;
+  do {
+    const condition = onlyIf && (await conditionMet(call, name, fixed, onlyIf));
+    if (onlyIf && !condition) return;
+    if (await has(call, name, { ...fixed, ...fields })) return;
+    try {
+      return await send(call, 'PATCH', name, { ...fields, only_if: condition });
+    } catch (error) {
+      // Another process came first. The type may now have another of the listed TTLs.
+      if (!(condition && error instanceof ConditionFailed)) throw error;
+    }
+  } while (await call.backOff());
+  throw new Conflict('other changes of the bucket type came first until the timeout');
+}
+
+/** Returns onlyIf as members take it, with that one of its TTLs which the type has. Returns nothing if it does not hold. */
+async function conditionMet(call: Call, name: string, fixed: Fields, onlyIf: TypeCondition): Promise<Fields | undefined> {
+  for (const ttlMs of [onlyIf.ttlMs].flat()) {
+    const condition = fieldsOf({ ...onlyIf, ttlMs });
+    if (await has(call, name, { ...fixed, ...condition })) return condition;
   }
+  return undefined;
 }
 
 export async function waitForIndex(cluster: Cluster, name: string, index: string, timeoutMs: number): Promise<void> {

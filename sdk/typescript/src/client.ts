@@ -1,7 +1,7 @@
 import { checked, checker, TYPE_OPTIONS } from './arguments.js';
 import { Attempts, type Idempotency } from './attempts.js';
 import { Bucket } from './bucket.js';
-import { declareType, type TypeOptions, updateType, waitForIndex } from './bucket-types.js';
+import { declareType, type TypeCondition, type TypeOptions, updateType, waitForIndex } from './bucket-types.js';
 import { Call, type Timeout } from './call.js';
 import { type ClientOptions, Cluster } from './cluster.js';
 import { duration, type Key, percentEncode, toBytes } from './encoding.js';
@@ -60,7 +60,7 @@ export class Client {
 
   /** Changes these options of a bucket type. With onlyIf, it does so atomically, and only if the type has those options. */
   @checked('name', [...TYPE_OPTIONS, 'onlyIf'])
-  async updateType(name: string, { onlyIf, ...options }: TypeOptions & { onlyIf?: TypeOptions } = {}): Promise<void> {
+  async updateType(name: string, { onlyIf, ...options }: TypeOptions & { onlyIf?: TypeCondition } = {}): Promise<void> {
     await updateType(new Call(this.#cluster), name, options, onlyIf);
   }
 

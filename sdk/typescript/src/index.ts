@@ -1,5 +1,5 @@
 export type { Bucket, InsertOptions, PageOptions, PatchOptions, QueryOptions, RangeOptions } from './bucket.js';
-export type { TypeOptions } from './bucket-types.js';
+export type { TypeCondition, TypeOptions } from './bucket-types.js';
 export { type CallOptions, Client } from './client.js';
 export type { ClientOptions } from './cluster.js';
 export type { Counter, DataMap, DataSet, Flag, HyperLogLog, MapValue, Register } from './data-types.js';
