@@ -6,6 +6,7 @@
 import { createInterface } from 'node:readline';
 import { Attempts } from '../typescript/dist/attempts.js';
 import { Client, codecs, DELETE, Patch } from '../typescript/dist/index.js';
+import { startServer } from '../typescript/dist/testing.js';
 
 const library = {
   Client: (...args) => new Client(...args),
@@ -13,6 +14,7 @@ const library = {
   TEXT: Object.create(codecs.text),
   BYTES: Object.create(codecs.bytes),
   DELETE,
+  startServer,
   stringify: JSON.stringify,
   promised: () => Object.create({ toJSON: () => Promise.resolve(1) }),
   transferCarelessly: (db, bucket) =>

@@ -7,11 +7,14 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from collections.abc import Iterator
+from typing import Any
 
 import ringd
 from ringd.testing import Server
 
 from .cluster import ROOT, WITHIN, until
+from .typescript import typescript
 
 PROGRAM = ROOT / "bin/ringd"
 START = f"require('{ROOT}/sdk/typescript/dist/testing.js').startServer()"
@@ -31,6 +34,45 @@ def is_closed(address: str) -> bool:
 
 
 class Servers(unittest.TestCase):
+    def servers(self, nodes: int) -> Iterator[Any]:
+        """Yields a server of each library."""
+        with Server(program=PROGRAM, nodes=nodes) as server:
+            yield server
+        with typescript() as library:
+            remote = library.start_server(program=str(PROGRAM), nodes=nodes)
+            yield remote
+            remote.stop()
+
+    def test_lost_answers_make_an_outcome_unknown(self) -> None:
+        for server in self.servers(1):
+            db = server.client(timeout=WITHIN)
+            db.declare_type("counters", data="counter")
+            counter, impatient = (db.bucket("b", type="counters", timeout=timeout).counter("k") for timeout in (WITHIN, 3))
+            server.lose_answers(1)
+            self.assertEqual(counter.increment(), 1)
+            server.lose_answers()
+            with self.assertRaises(ringd.MaybeApplied) as raised:
+                impatient.increment()
+            server.lose_answers(0)
+            self.assertEqual(counter.increment(1, idempotency_key=raised.exception.idempotency_key), 2)
+            server.lose_answers()
+            server.reset()
+            db.bucket("b").put("k", 1)
+
+    def test_stopped_member_takes_no_part_until_it_resumes(self) -> None:
+        for server in self.servers(2):
+            db = server.client(timeout=WITHIN)
+            db.declare_type("profiles", strict=True)
+            db.bucket("b", type="profiles").put("k", 1)
+            server.stop_member(1)
+            self.assertRaises((ringd.Unavailable, ringd.MaybeApplied), db.bucket("b", type="profiles", timeout=2).put, "k", 1)
+            server.resume_member(1)
+            self.assertEqual(db.bucket("b", type="profiles").get("k"), 1)
+            self.assertRaisesRegex(ValueError, "no member", server.stop_member, 2)
+            server.stop_member(0)
+            server.reset()
+            db.ping()
+
     def test_reset_keeps_only_the_addresses(self) -> None:
         with Server(program=PROGRAM, nodes=2) as server:
             addresses = server.http, server.grpc, server.redis

@@ -162,7 +162,7 @@ def typescript() -> Iterator[Any]:
         listener = threading.Thread(target=node.listen, daemon=True)
         listener.start()
         try:
-            yield Remote(node, 0, ["Client", "Patch", *HELPERS])
+            yield Remote(node, 0, ["Client", "Patch", "startServer", *HELPERS])
         finally:
             process.kill()
             listener.join()

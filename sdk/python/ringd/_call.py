@@ -175,6 +175,8 @@ class Call:
             member.avoid()
             raise
         member.answered()
+        if attempts.retry is not Retry.READ and self.cluster.loses_answer and self.cluster.loses_answer():
+            raise NoAnswer(f"{member.origin}: the test has lost the answer")
         is_missing_key = response.status == 404 and "/keys/" in request.path and "etag" in response.headers
         if response.status > 300 and not (is_missing_key and attempts.retry is Retry.READ):
             raise error_of_response(response.status, response.body, response.headers.get("retry-after", ""))

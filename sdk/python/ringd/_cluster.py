@@ -3,7 +3,7 @@
 import math
 import random
 import time
-from collections.abc import Container
+from collections.abc import Callable, Container
 from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlsplit
@@ -73,6 +73,7 @@ class Cluster:
         self.timeout = timeout
         self.attempt_timeout = attempt_timeout
         self.types: dict[str, tuple[float, dict[str, Any]]] = {}  # the options of bucket types, and until when they count
+        self.loses_answer: Callable[[], bool] | None = None  # only the clients of ringd.testing have it
         self._turn = random.randrange(len(origins))
         self._budget = BUDGET_MAX
 

@@ -5,10 +5,14 @@
 """
 
 import json
+import math
 import os
+import re
 import shutil
+import signal
 import subprocess
 import tempfile
+import threading
 from contextlib import suppress
 from typing import Any, Self
 
@@ -34,19 +38,37 @@ class Server:
         flags = ["--temporary", "--json", "--base-port=0", "--partitions=8", f"--nodes={nodes}"]
         self._command = [os.path.abspath(path), "dev", *flags]
         self._clients: list[Client] = []
+        self._losses_left: float = 0
+        self._losing = threading.Lock()
         self._start()
 
     def client(self, **options: Any) -> Client:
         """Returns a new client, which stop closes."""
-        self._clients.append(Client(self.http, **options))
-        return self._clients[-1]
+        client = Client(self.http, **options)
+        client._cluster.loses_answer = self._loses_answer
+        self._clients.append(client)
+        return client
 
     def async_client(self, **options: Any) -> AsyncClient:
         """Returns a new client, which the caller closes in its event loop."""
-        return AsyncClient(self.http, **options)
+        client = AsyncClient(self.http, **options)
+        client._cluster.loses_answer = self._loses_answer
+        return client
+
+    def lose_answers(self, count: float = math.inf) -> None:
+        """Makes this server's clients lose the answers to so many attempts of writes. Members still carry those out."""
+        self._losses_left = count
+
+    def stop_member(self, index: int) -> None:
+        """Freezes a member, as if its host had failed. The first has the index 0."""
+        os.kill(self._process_of(index), signal.SIGSTOP)
+
+    def resume_member(self, index: int) -> None:
+        os.kill(self._process_of(index), signal.SIGCONT)
 
     def reset(self) -> None:
         """Replaces the cluster with a new one, at the same addresses unless it was stopped. Bucket types are gone too."""
+        self._losses_left = 0
         if self._log.closed:
             self._start()
             return
@@ -69,6 +91,21 @@ class Server:
     def __exit__(self, *_: object) -> None:
         self.stop()
 
+    def _loses_answer(self) -> bool:
+        with self._losing:
+            self._losses_left -= 1
+            return self._losses_left >= 0
+
+    def _process_of(self, index: int) -> int:
+        processes = re.findall(rf"^n{index:d} \| runs as process (\d+)$", self._read_log().decode(errors="replace"), re.MULTILINE)
+        if not processes:
+            raise ValueError(f"no member has the index {index}")
+        return int(processes[-1])
+
+    def _read_log(self) -> bytes:
+        """Leaves the file's position alone, at which ringd writes."""
+        return os.pread(self._log.fileno(), os.fstat(self._log.fileno()).st_size, 0)
+
     def _start(self) -> None:
         # The members would take their settings from RINGD_ variables, and might join a real cluster.
         env = {name: value for name, value in os.environ.items() if name == "RINGD_MEMORY" or not name.startswith("RINGD_")}
@@ -84,8 +121,7 @@ class Server:
         assert self._process.stdout
         line = next((line for line in self._process.stdout if line.startswith(b"{")), None)
         if line is None:
-            self._log.seek(0)
-            log = self._log.read()[-_LOG_BYTES_MAX:].decode(errors="replace")
+            log = self._read_log()[-_LOG_BYTES_MAX:].decode(errors="replace")
             self.stop()
             raise RuntimeError(f"ringd dev has ended. It has to be of release 0.8 or later. Its log:\n{log}")
         members = json.loads(line)["members"]

@@ -160,7 +160,7 @@ const CHECKS: Record<string, Check> = {
     kind('a function', (value) => typeof value === 'function'),
   ),
   ...each(
-    'precision requestRate bytesMax',
+    'precision requestRate bytesMax member',
     number('an integer of 0 or more', (n) => Number.isInteger(n) && n >= 0),
   ),
   ...each('nodes poolSize keysPage.limit rangePage.limit queryPage.limit membersPage.limit', POSITIVE),
@@ -170,6 +170,7 @@ const CHECKS: Record<string, Check> = {
   bucket: kind('a bucket', (value) => 'putMany' in Object(value)),
   by: kind('an integer', (value) => Number.isInteger(value) || typeof value === 'bigint'),
   codec: kind('a codec', (value) => 'contentType' in Object(value)),
+  count: number('an integer of 0 or more, or Infinity', (n) => n >= 0 && Math.floor(n) === n),
   cursor: nullable(TEXT),
   elements: listOf(KEY),
   equal: defined(oneOrListOf(term), 'no such filter'),

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Attempts, type Retry } from './attempts.js';
 import type { Cluster } from './cluster.js';
 import { type Query, queryString } from './encoding.js';
-import { errorOfResponse, evidenceOf, expected, MaybeApplied, RingdError } from './errors.js';
+import { errorOfResponse, evidenceOf, expected, MaybeApplied, NoAnswer, RingdError } from './errors.js';
 import { parseJson } from './json.js';
 import { type Attempt, AVOID_FOR_MS, type Member, type Response } from './member.js';
 
@@ -62,6 +62,9 @@ export class Call {
       let failure: RingdError;
       try {
         const response = await this.#attempt(member, request, attempts, timeoutMs);
+        if (attempts.retry !== 'read' && cluster.losesAnswer?.()) {
+          throw new NoAnswer(member.url.origin, new Error('the test has lost the answer'), true);
+        }
         checkStatus(request, response);
         cluster.earnRetry();
         return response;

@@ -19,9 +19,16 @@ export interface CallOptions extends Idempotency {
   timeoutMs?: number;
 }
 
+/** Is for testing.ts. The package does not export it. */
+export let clusterOf: (client: Client) => Cluster;
+
 /** The client of one cluster. It connects when it is first used. */
 export class Client {
   readonly #cluster: Cluster;
+
+  static {
+    clusterOf = (client) => client.#cluster;
+  }
 
   /** Takes the HTTP ports of some members, as an array or with commas. It learns the others. */
   constructor(addresses: string | readonly string[] = '127.0.0.1:7602', options: ClientOptions = {}) {

@@ -52,6 +52,8 @@ export class Cluster {
   readonly attemptTimeoutMs: number;
   readonly types = new Map<string, TypeFacts & { cachedUntil: number }>();
   isClosed = false;
+  /** Only the clients of a test's server have it. */
+  losesAnswer?: () => boolean;
   readonly #user?: string;
   #isWatched = false;
   #turn: number;

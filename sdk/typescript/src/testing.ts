@@ -6,12 +6,12 @@ import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { checker } from './arguments.js';
-import { Client } from './client.js';
+import { checked, checker } from './arguments.js';
+import { Client, clusterOf } from './client.js';
 import type { ClientOptions } from './cluster.js';
 
 /** In the error of a start that has failed. */
-const LOG_BYTES_MAX = 4000;
+const LOG_LENGTH_MAX = 4000;
 
 export interface ServerOptions {
   /** The number of members. The default is 1. */
@@ -30,6 +30,7 @@ export class Server {
   readonly #clients: Client[] = [];
   #process?: DevProcess;
   #members: Addresses[] = [];
+  #lossesLeft = 0;
 
   constructor(options: ServerOptions = {}) {
     checkOptions([options]);
@@ -52,12 +53,31 @@ export class Server {
   /** Returns a new client, which stop closes. */
   client(options?: ClientOptions): Client {
     const client = new Client(this.http, options);
+    clusterOf(client).losesAnswer = () => this.#lossesLeft-- > 0;
     this.#clients.push(client);
     return client;
   }
 
+  /** Makes this server's clients lose the answers to so many attempts of writes. Members still carry those out. */
+  @checked('count?')
+  loseAnswers(count = Infinity): void {
+    this.#lossesLeft = count;
+  }
+
+  /** Freezes a member, as if its host had failed. The first has the index 0. */
+  @checked('index:member')
+  stopMember(index: number): void {
+    process.kill(this.#processOf(index), 'SIGSTOP');
+  }
+
+  @checked('index:member')
+  resumeMember(index: number): void {
+    process.kill(this.#processOf(index), 'SIGCONT');
+  }
+
   /** Starts the cluster, or replaces it with a new one at the same addresses. Bucket types are gone too. */
   async reset(): Promise<void> {
+    this.#lossesLeft = 0;
     if (this.#process) this.#process.askForReset();
     else this.#process = new DevProcess(this.#options);
     try {
@@ -74,6 +94,13 @@ export class Server {
     this.#process = undefined;
     this.#members = [];
     await stopping;
+  }
+
+  #processOf(index: number): number {
+    const starts = this.#process?.log().matchAll(new RegExp(`^n${index} \\| runs as process (\\d+)$`, 'gm')) ?? [];
+    const last = [...starts].at(-1);
+    if (!last) throw new TypeError(`no member has the index ${index}`);
+    return Number(last[1]);
   }
 
   #addresses(kind: keyof Addresses): string {
@@ -138,7 +165,7 @@ class DevProcess {
     }
     const cause = await this.#ended;
     if (cause) throw new Error(`${cause.message}: put ringd in the PATH, or set RINGD_PROGRAM to its file`, { cause });
-    throw new Error(`ringd dev has ended. It has to be of release 0.8 or later. Its log:\n${this.#endOfLog()}`);
+    throw new Error(`ringd dev has ended. It has to be of release 0.8 or later. Its log:\n${this.log().slice(-LOG_LENGTH_MAX)}`);
   }
 
   async stop(): Promise<void> {
@@ -148,9 +175,8 @@ class DevProcess {
     closeSync(this.#log);
   }
 
-  #endOfLog(): string {
-    const end = Buffer.alloc(LOG_BYTES_MAX);
-    const from = Math.max(fstatSync(this.#log).size - end.length, 0);
-    return end.toString('utf8', 0, readSync(this.#log, end, 0, end.length, from));
+  log(): string {
+    const all = Buffer.alloc(fstatSync(this.#log).size);
+    return all.toString('utf8', 0, readSync(this.#log, all, 0, all.length, 0));
   }
 }
