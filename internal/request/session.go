@@ -55,6 +55,17 @@ func (s Session) Limits() (Limits, error) {
 	return Limits{set.KeyBytesMax, set.ValueBytesMax, set.MetadataBytesMax, set.BatchMax, set.BatchBytesMax}, nil
 }
 
+// WireVersion returns the highest version of the protocol between members that all members speak. It
+// tells a front end whether a client's retry may reach a member of an earlier release. It is 0
+// until the member has joined a cluster.
+func (s Session) WireVersion() uint32 {
+	clusterState, err := s.core.check.State()
+	if err != nil {
+		return 0
+	}
+	return clusterState.WireVersion()
+}
+
 // Do carries out a request that has one answer, and waits for it. The type of r selects the operation.
 func (s Session) Do(ctx context.Context, r proto.Message) (proto.Message, error) {
 	op, err := operationOf(r)

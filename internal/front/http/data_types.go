@@ -44,7 +44,7 @@ var dataTypeRoutes = []route{
 		path:      "buckets/{bucket}/counters/{key}",
 		typed:     true,
 		writes:    true,
-		params:    with(writeParams, paramBy, paramField),
+		params:    with(writeParams, paramBy, paramField, paramFirstAttempt),
 		serve:     increment,
 		responses: []responseSpec{{status: http.StatusOK, doc: "The count after the increment.", content: counter{}}},
 	},

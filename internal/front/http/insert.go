@@ -14,7 +14,7 @@ var insertRoutes = []route{{
 	path:    "buckets/{bucket}/keys",
 	typed:   true,
 	writes:  true,
-	params:  with(writeParams, paramNewPrefix, paramTTL, paramExpiry, paramMetadata),
+	params:  with(writeParams, paramNewPrefix, paramTTL, paramExpiry, paramMetadata, paramFirstAttempt),
 	body:    bodySpec{anyBytes, valueLimit},
 	serve:   insertKey,
 	responses: []responseSpec{
@@ -48,6 +48,9 @@ type inserted struct {
 func insertKey(x *requestState) error {
 	o, contentType := &x.options, x.r.Header.Get("Content-Type")
 	if err := checkText("Content-Type", contentType); err != nil {
+		return err
+	}
+	if err := x.setInsertID(); err != nil {
 		return err
 	}
 	write, err := o.writeOptions()

@@ -88,7 +88,8 @@ var keyRoutes = []route{
 		typed:   true,
 		writes:  true,
 		params: with(writeParams,
-			paramTTL, paramExpiry, paramKeepTTL, paramReturn, paramIfMatch, paramMetadata, paramContentType),
+			paramTTL, paramExpiry, paramKeepTTL, paramReturn, paramIfMatch, paramMetadata, paramContentType,
+			paramFirstAttempt),
 		body:  bodySpec{mergePatch, valueLimit},
 		serve: patchKey,
 		responses: []responseSpec{

@@ -22,6 +22,7 @@ type requestOptions struct {
 	requestID              []byte
 	isResendable, isResent bool
 	isFirstAttempt         bool
+	isSeriesInsert         bool // requestID is from clientseries.ParseInsert
 
 	ttl      *durationpb.Duration
 	expiry   *int64

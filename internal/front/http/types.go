@@ -37,7 +37,12 @@ var typeRoutes = []route{
 		path:    typePath,
 		serve:   getBucketType,
 		responses: []responseSpec{
-			{status: http.StatusOK, doc: "The bucket type.", content: bucketType{}, headers: []*responseHeader{headerSeries}},
+			{
+				status:  http.StatusOK,
+				doc:     "The bucket type.",
+				content: bucketType{},
+				headers: []*responseHeader{headerSeries, headerAllSeries},
+			},
 		},
 	},
 	{
@@ -96,6 +101,9 @@ func getBucketType(x *requestState) error {
 	}
 	if orZero(t.Strict) {
 		x.set(headerSeries, "true")
+	}
+	if x.session.WireVersion() >= allSeriesWireVersion {
+		x.set(headerAllSeries, "true")
 	}
 	return x.sendJSON(http.StatusOK, t)
 }
