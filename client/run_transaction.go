@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/base/clock"
@@ -43,6 +44,55 @@ func (c *Client) RunTransaction(ctx context.Context, f func(*Tx) error) error {
 	}
 }
 
+// The idempotency keys of committed transactions are keys in the bucket onceBucket. The libraries for
+// Python and TypeScript use the same bucket and TTL.
+const (
+	onceBucket = "ringd-transactions"
+	onceTTL    = 24 * time.Hour
+)
+
+// RunTransactionOnce is like [Client.RunTransaction], but of all calls with one idempotency key, at
+// most one commits within 24 hours. The others write nothing, and report isRepeat. They may still call
+// f: ignore what it has computed. After [ErrUnknown], call RunTransactionOnce again.
+//
+// The transaction stores the idempotency key as one more key, in the bucket "ringd-transactions" of the
+// bucket type that f uses first. So f must always begin with the same type, and the user needs grants to
+// read and write that bucket.
+func (c *Client) RunTransactionOnce(
+	ctx context.Context, idempotencyKey string, f func(*Tx) error,
+) (isRepeat bool, err error) {
+	if idempotencyKey == "" {
+		return false, invalid("idempotency_key", "is empty: use RunTransaction")
+	}
+	err = c.RunTransaction(ctx, func(tx *Tx) error {
+		own := f(tx)
+		if tx.firstType == "" {
+			return own
+		}
+		// Read after f, and even if f has failed: the cause may be what the earlier call has written.
+		used := &Bucket{bucketType: tx.firstType, name: onceBucket}
+		found, err := tx.GetAll(used, idempotencyKey)
+		if err != nil {
+			return err
+		}
+		if isRepeat = found[0].Version != 0; isRepeat {
+			tx.failure = errRepeat // which needs no check of the other reads
+			return nil
+		}
+		if len(tx.writes) > 0 {
+			tx.Put(used, idempotencyKey, []byte("true"), WithTTL(onceTTL))
+		}
+		return own
+	})
+	if isRepeat {
+		return true, nil
+	}
+	return false, err
+}
+
+// errRepeat ends a transaction whose idempotency key was used before.
+var errRepeat = errors.New("an earlier call has committed")
+
 // Tx is the transaction that [Client.RunTransaction] passes to its function. It is valid only
 // during that call, and is not safe for concurrent use.
 type Tx struct {
@@ -54,10 +104,15 @@ type Tx struct {
 	gets  []Operation
 	// writes has one operation for each key that was written.
 	writes []Operation
+	// patched has the results that the commit fills in, one for each patch with ReturnBody.
+	patched []*Patched
+	// firstType is the bucket type of the first key that was read or written.
+	firstType string
 	// fetches counts the read requests sent so far. Each request reads a consistent snapshot of its
 	// keys.
 	fetches int
-	// failure is the first error of a read. It ends the transaction, even if the caller's function ignores it.
+	// failure is the first error of a read, or of a misused patch. It ends the transaction, even if the
+	// caller's function ignores it.
 	failure     error
 	hasConflict bool
 }
@@ -80,6 +135,10 @@ func (tx *Tx) GetAll(b *Bucket, keys ...string) ([]Object, error) {
 	var missing []Operation
 	for _, key := range keys {
 		get := b.GetOp(key)
+		tx.firstType = cmp.Or(tx.firstType, get.key.bucketType)
+		if i := indexOfKey(tx.writes, get.key); i >= 0 && tx.writes[i].isPatch() {
+			tx.refuse("a transaction can't read a key that it has patched: patch with ReturnBody")
+		}
 		if _, isKnown := tx.lookUp(get.key); !isKnown && indexOfKey(missing, get.key) < 0 {
 			missing = append(missing, get)
 		}
@@ -94,12 +153,76 @@ func (tx *Tx) GetAll(b *Bucket, keys ...string) ([]Object, error) {
 	return all, nil
 }
 
-// Put writes a value when the transaction commits. The options are those of [Bucket.PutOp].
+// Put writes a value when the transaction commits. The options are those of [Bucket.PutOp]. Like
+// [Bucket.Put], it replaces the metadata and the expiry too. To keep them, use [Tx.Update].
 func (tx *Tx) Put(b *Bucket, key string, value []byte, opts ...PutOption) {
 	if i := indexOfKey(tx.writes, b.objectKey(key)); i >= 0 {
 		opts = append(slices.Clip(opts), afterWrite(tx.writes[i]))
 	}
 	tx.write(b.PutOp(key, value, opts...))
+}
+
+// Update is like [Tx.Put], but an existing value keeps its content type, its metadata and its expiry,
+// unless options set them. It reads the key, if the transaction has not done so yet.
+func (tx *Tx) Update(b *Bucket, key string, value []byte, opts ...PutOption) error {
+	found, err := tx.GetAll(b, key)
+	if err != nil {
+		return err
+	}
+	var kept []PutOption
+	if old := found[0].Siblings; len(old) > 0 {
+		kept = append(kept, ContentType(old[0].ContentType), Metadata(old[0].Metadata))
+		if given := b.put(key, nil, opts); given.ttl == nil && given.expiry == nil {
+			kept = append(kept, KeepTTL())
+		}
+	}
+	tx.Put(b, key, value, append(kept, opts...)...)
+	return nil
+}
+
+// Patch applies a merge patch when the transaction commits. It takes the options of [Bucket.PatchOp],
+// and [ReturnBody], without which its result stays empty. If the patch fails, nothing is written, and
+// the error of the transaction is [ErrPrecondition].
+//
+// A patch must be the only write of its key, and the transaction can't read the key after it.
+func (tx *Tx) Patch(b *Bucket, key string, patch []byte, opts ...PutOption) *Patched {
+	return tx.patch(b.patchOp(key, mergePatch, patch, opts))
+}
+
+// JSONPatch is like [Tx.Patch], for the patches of [Bucket.JSONPatch].
+func (tx *Tx) JSONPatch(b *Bucket, key string, patch []byte, opts ...PutOption) *Patched {
+	return tx.patch(b.patchOp(key, jsonPatch, patch, opts))
+}
+
+// Patched is the result of a patch in a [Tx].
+type Patched struct {
+	// Object is what the patch has made. It is set when the transaction commits, and stays empty if
+	// the answer to the commit is lost.
+	Object
+	key objectKey
+}
+
+func (tx *Tx) patch(op *patchOp) *Patched {
+	result := &Patched{key: op.key}
+	if op.answer == ringdv1.PutRequest_RETURN_BODY {
+		op.answer = ringdv1.PutRequest_RETURN_NOTHING // a get after the patch returns the value
+		tx.patched = append(tx.patched, result)
+	}
+	tx.write(op.inTransaction())
+	return result
+}
+
+// isPatch reports whether o changes parts of a value. A put with KeepTTL does not, although it is sent as a patch.
+func (o Operation) isPatch() bool {
+	p := o.message.GetPatch()
+	return p != nil && p.Value == nil
+}
+
+// refuse ends the transaction with ErrInvalid, unless it has failed already.
+func (tx *Tx) refuse(reason string) {
+	if tx.failure == nil {
+		tx.failure = invalid("patch", reason)
+	}
 }
 
 // afterWrite makes [KeepTTL] keep the expiry that an earlier write of the transaction has left. Members
@@ -121,10 +244,14 @@ func afterWrite(earlier Operation) PutOption {
 func (tx *Tx) Delete(b *Bucket, key string) { tx.write(b.DeleteOp(key)) }
 
 func (tx *Tx) write(op Operation) {
-	if i := indexOfKey(tx.writes, op.key); i >= 0 {
-		tx.writes[i] = op
-	} else {
+	tx.firstType = cmp.Or(tx.firstType, op.key.bucketType)
+	switch i := indexOfKey(tx.writes, op.key); {
+	case i < 0:
 		tx.writes = append(tx.writes, op)
+	case op.isPatch(), tx.writes[i].isPatch():
+		tx.refuse("must be the only write of its key in a transaction")
+	default:
+		tx.writes[i] = op
 	}
 }
 
@@ -217,18 +344,32 @@ func (tx *Tx) commit() error {
 			return err
 		}
 	}
-	t := tx.onCondition(tx.writes)
+	t := tx.onCondition(slices.Clone(tx.writes))
+	for _, p := range tx.patched {
+		t.Then = append(t.Then, bucketOf(p.key).GetOp(p.key.key))
+	}
 	if !isDecisive() {
 		// None of the written keys is known to have a version, so use exactly-once delivery to make
 		// retries safe. A key that is often created and deleted may have no room for another
 		// request id. The transaction is then sent again below, without retries.
-		_, err := tx.c.Transact(tx.ctx, t, Deliver(ExactlyOnce))
+		err := tx.send(t, Deliver(ExactlyOnce))
 		if e, ok := errors.AsType[*Error](err); !ok || !e.isKeyFull() {
 			return err
 		}
 	}
-	_, err := tx.c.Transact(tx.ctx, t)
-	return err
+	return tx.send(t)
+}
+
+// send carries out t, which ends with a get for each of tx.patched.
+func (tx *Tx) send(t Transaction, opts ...WriteOption) error {
+	done, err := tx.c.Transact(tx.ctx, t, opts...)
+	if err != nil || done.Replayed {
+		return err
+	}
+	for i, o := range done.Results[len(tx.writes):] {
+		tx.patched[i].Object = o
+	}
+	return nil
 }
 
 // bucketOf returns the bucket of k, without a client. It can only be used to build the conditions

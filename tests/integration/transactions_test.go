@@ -55,6 +55,9 @@ func TestTransactions(t *testing.T) {
 	t.Run("the function sees its writes", b.testFunction)
 	t.Run("the function's error needs consistent reads", b.testFunctionFails)
 	t.Run("the function fills no key", b.testFunctionAtBusyKeys)
+	t.Run("the function keeps attributes", b.testFunctionUpdates)
+	t.Run("the function patches", b.testFunctionPatches)
+	t.Run("the function has an idempotency key", b.testFunctionOnce)
 	t.Run("transfers beside plain writes", b.testTransfers)
 	t.Run("the manual", b.testManual)
 }
