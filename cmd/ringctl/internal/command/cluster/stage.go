@@ -22,24 +22,6 @@ const (
 	removes = ringdv1.MemberChange_REMOVE
 )
 
-func joinCommand(ctl *cli.Session) *cobra.Command {
-	return &cobra.Command{
-		Use:   "join NAME...",
-		Short: "Stage the addition of members (scale out)",
-		Long: `join stages a change that gives a member its share of the slots. The member must
-have been started with "ringd --join". Nothing moves before "ringctl commit". Before
-the first commit it is not needed: that gives slots to all members.`,
-		Example: `  ringctl join node4
-  ringctl plan
-  ringctl commit`,
-		Args:              cobra.MinimumNArgs(1),
-		ValidArgsFunction: completeMembers(ctl, math.MaxInt),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return stageForEach(ctl, cmd, joins, args)
-		},
-	}
-}
-
 func leaveCommand(ctl *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use: "leave NAME...", SuggestFor: []string{"decommission"},
