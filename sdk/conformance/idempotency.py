@@ -1,13 +1,15 @@
-"""The conformance cases of idempotency keys: those of callers, and the series of strict writes."""
+"""The conformance cases of idempotency keys: those of callers, and the series that replace receipts."""
 
 import re
 from contextlib import closing
+from functools import partial
 from http.client import HTTPConnection
+from typing import Any
 
 import ringd
 
 from .case import Case
-from .cluster import WITHIN
+from .cluster import WITHIN, until
 from .failures import WRITE
 from .network import Exchange, Fate, lose_answer, problem, refuse
 
@@ -42,6 +44,57 @@ class Idempotency(Case):
         bucket.delete("k")
         [series] = set(self.series_sent())
         self.assertTrue(series)
+
+    def insert_until_series_is_taken(self, bucket: Any) -> None:
+        """On a busy machine, a request may be so slow that the member refuses its time."""
+        until(lambda: bucket.insert(1) and self.series_sent()[-1])
+
+    def test_patches_and_increments_need_no_receipt(self) -> None:
+        bucket, counter = self.bucket("strict"), self.bucket("counter").counter("k")
+        bucket.put("k", 0)
+        for write in partial(bucket.patch, "k", self.library.Patch().increment("")), counter.increment:
+            self.network.plan(WRITE, lose_answer, old_member)
+            self.assertEqual([write(), write()], [1, 2])
+            self.assertTrue(all(self.series_sent()))
+            self.network.plan(WRITE, old_member, lose_answer)
+            self.assertEqual(write(), 3)
+            self.assertEqual([bool(series) for series in self.series_sent()], [True, False, False])
+
+    def test_retried_patch_never_returns_the_value_of_another(self) -> None:
+        bucket, other = self.bucket("strict"), self.connect(self.cluster.addresses).bucket(self.name, type="strict")
+        add_one = self.library.Patch().increment("")
+
+        def overtake(exchange: Exchange) -> None:
+            exchange.deliver()
+            other.patch("k", add_one)
+
+        bucket.put("k", 0)
+        self.network.plan(WRITE, overtake)
+        self.assertIsNone(bucket.patch("k", add_one))
+        self.network.plan(WRITE, overtake)
+        self.assertEqual(bucket.patch("k", add_one, idempotency_key="ticket"), 3)
+        self.assertEqual(bucket.get("k"), 4)
+
+    def test_inserts_need_no_receipt_once_the_clocks_agree(self) -> None:
+        self.bucket().insert(1)
+        self.assertEqual(self.series_sent(), [""])
+        for bucket in self.bucket(), self.bucket("strict"):
+            self.insert_until_series_is_taken(bucket)
+            keys = list(bucket.keys())
+            plans: list[list[Fate]] = [[lose_answer], [lose_answer, old_member], [old_member, lose_answer]]
+            for fates in plans:
+                self.network.plan(WRITE, *fates)
+                keys.append(bucket.insert(1))
+            self.assertCountEqual(bucket.keys(), keys)
+
+    def test_insert_keeps_its_receipt_if_the_clocks_differ(self) -> None:
+        bucket = self.bucket()
+        self.insert_until_series_is_taken(bucket)
+        self.network.plan(WRITE, lambda exchange: exchange.reply(201, {"key": "0" * 32}))
+        bucket.insert(1)
+        sent = len(self.series_sent())
+        bucket.insert(1)
+        self.assertEqual(self.series_sent()[sent:], [""])
 
     def test_outcome_at_a_busy_key_can_be_settled(self) -> None:
         bucket = self.bucket("strict")
@@ -93,8 +146,12 @@ class Idempotency(Case):
 
     def test_cluster_that_offers_no_series_gets_none(self) -> None:
         self.network.plan("GET /v1/types/strict ", lambda exchange: exchange.reply(200, {"strict": True, "ttl": "0s"}))
-        self.bucket("strict").put("k", 1)
-        self.assertEqual(self.series_sent(), [""])
+        bucket = self.bucket("strict")
+        bucket.put("k", 1)
+        bucket.patch("k", self.library.Patch().increment(""))
+        bucket.insert(1)
+        bucket.insert(2)
+        self.assertEqual(self.series_sent(), [""] * 4)
 
     def test_outcome_of_a_batch_can_be_settled(self) -> None:
         bucket = self.bucket("strict")

@@ -9,14 +9,14 @@ import weakref
 
 from ._encoding import escape, to_text
 from ._errors import ConditionFailed, Conflict, MaybeApplied, RingdError, ServiceError, Unavailable
-from ._series import PREFIX, Series
+from ._series import PREFIX, InsertSeries, Series
 
 FIRST_ATTEMPT = "Ringd-First-Attempt"
 UNFIT_FOR_HEADER = re.compile(r"[\x00-\x1f\x7f]|^ | \Z")
 
 REST_FOR = 600  # seconds for which a refused series gives way to receipts. Each refusal costs about as much as a write
 
-_resting_until: weakref.WeakKeyDictionary[Series, float] = weakref.WeakKeyDictionary()
+_resting_until: weakref.WeakKeyDictionary[Series | InsertSeries, float] = weakref.WeakKeyDictionary()
 
 
 class Retry(enum.Enum):
@@ -33,7 +33,7 @@ class Retry(enum.Enum):
 class Attempts:
     """What is known about the attempts of one request."""
 
-    def __init__(self, retry: Retry, idempotency_key: str | None = None, series: Series | None = None) -> None:
+    def __init__(self, retry: Retry, idempotency_key: str | None = None, series: Series | InsertSeries | None = None) -> None:
         self.retry = retry
         self.maybe_applied = False
         self._has_callers_key = idempotency_key is not None
@@ -108,7 +108,7 @@ class Attempts:
         self._id = str(uuid.uuid4())
 
     def _series_refused(self, error: RingdError) -> bool:
-        """Handles a refusal that may be due to the series: by a full key or a wrong clock."""
+        """Handles a refusal that may be due to the series: by an old member, a full key or a wrong clock."""
         if self.maybe_applied:
             return error.field == FIRST_ATTEMPT  # another member may not have been rolled back
         if self._series and error.field == "request_id":

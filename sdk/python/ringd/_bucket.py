@@ -1,6 +1,7 @@
 """The operations on a bucket."""
 
 import math
+import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
@@ -24,6 +25,7 @@ from ._methods import D, Driven, awaited, iteration, operation
 from ._patch import AnyPatch, patch_document
 from ._query import query_parameters, with_comparison
 from ._scope import PAGE_DEFAULT, Scope, condition_headers
+from ._series import InsertSeries, has_our_time
 from ._steps import Invoke, Items, Steps
 from ._streams import follow_feed
 from ._update import Deletion
@@ -78,8 +80,15 @@ class BaseBucket(Driven[D], Generic[D, V]):
         scope = self._scope
         query = scope.write_query | expiry_fields(ttl) | {"prefix": prefix or None}
         request = Request("POST", f"{scope.path}/keys", query, scope.codec.encode(value), scope.value_headers(metadata))
-        response = yield from scope.call().send(request, Attempts(Retry.KEYED, idempotency_key))
-        return text_field(response.json(), "key")
+        call = scope.call()
+        retry = yield from scope.once_rule(call, idempotency_key)
+        series = InsertSeries() if retry is Retry.SERIES and scope.cluster.shares_clock else None
+        began = time.time()
+        response = yield from call.send(request, Attempts(retry, idempotency_key, series))
+        key = text_field(response.json(), "key")
+        if idempotency_key is None:
+            scope.cluster.shares_clock = has_our_time(key, began)
+        return key
 
     @operation
     def delete(
@@ -132,7 +141,7 @@ class BaseBucket(Driven[D], Generic[D, V]):
     ) -> Steps[V | None]:
         """Changes a strict key's JSON value atomically, in one request. A list is a JSON Patch, and a dict a merge patch.
 
-        Returns the new value. Rarely, a retry finds the patch applied but that value replaced, and returns None.
+        Returns the new value, or None if an answer was lost and that value has been replaced before the retry.
         The expiry stays unless there is a ttl. With keep_ttl, the ttl counts only if the patch creates the key.
         """
         scope = self._scope
@@ -140,7 +149,9 @@ class BaseBucket(Driven[D], Generic[D, V]):
         headers = {"Content-Type": f"application/{kind}-patch+json", **condition_headers(if_match=if_match)}
         query = scope.write_query | expiry_fields(ttl, keep_ttl=keep_ttl) | {"return": "value"}
         request = Request("PATCH", scope.key_path(key), query, to_json(document), headers)
-        response = yield from scope.call().send(request, Attempts(Retry.KEYED, idempotency_key))
+        call = scope.call()
+        retry = yield from scope.once_rule(call, idempotency_key)
+        response = yield from call.write(request, retry, idempotency_key)
         return scope.codec.decode(response.body) if response.status == 200 else None
 
     @operation

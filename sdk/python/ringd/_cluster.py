@@ -70,6 +70,7 @@ class Cluster:
         self.members = self.given  # those that take turns
         self.headers: dict[str, str] = {}
         self.series = SeriesPool()
+        self.shares_clock = False  # whether the last generated key had this machine's time
         self.timeout = timeout
         self.attempt_timeout = attempt_timeout
         self.types: dict[str, tuple[float, dict[str, Any]]] = {}  # the options of bucket types, and until when they count

@@ -82,8 +82,9 @@ class Counter(DataType[D]):
         query = dict(scope.write_query | self._field_query, by=by)
         request = Request("POST", f"{scope.path}/counters/{escape(self._key)}", query)
         is_keyed = exactly_once and not self._fields and not idempotency_key and not (yield from self._expires(call))
+        retry = (yield from scope.once_rule(call, None)) if is_keyed else Retry.NEVER
         try:
-            response = yield from call.send(request, Attempts(Retry.KEYED if is_keyed else Retry.NEVER, idempotency_key))
+            response = yield from call.write(request, retry, idempotency_key)
         except InvalidRequest:
             scope.cluster.types.pop(scope.type, None)  # the type may have got a TTL since it was looked up
             if not is_keyed or not (yield from self._expires(call)):

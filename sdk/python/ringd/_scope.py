@@ -78,7 +78,11 @@ class Scope(Generic[V]):
         cached = self.cluster.types.get(self.type)
         if cached is None or cached[0] < time.monotonic():
             response = yield from call.read(Request("GET", f"/v1/types/{escape(self.type)}"))
-            cached = (time.monotonic() + TYPE_CACHED_FOR, response.json() | {"takes_series": "ringd-series" in response.headers})
+            offers = {
+                "takes_series": "ringd-series" in response.headers,
+                "takes_all_series": "ringd-all-series" in response.headers,
+            }
+            cached = (time.monotonic() + TYPE_CACHED_FOR, response.json() | offers)
             self.cluster.types[self.type] = cached
         return cached[1]
 
@@ -114,6 +118,13 @@ class Scope(Generic[V]):
             return Retry.RESEND
         options = yield from self.type_options(call)
         return Retry.SERIES if options["takes_series"] else Retry.KEYED
+
+    def once_rule(self, call: Call, idempotency_key: str | None) -> Steps[Retry]:
+        """Returns how a patch, an increment or an insert is retried."""
+        if idempotency_key:
+            return Retry.KEYED
+        options = yield from self.type_options(call)
+        return Retry.SERIES if options["takes_all_series"] else Retry.KEYED
 
     def _binding(self, call: Call, headers: dict[str, str]) -> Steps[dict[str, str]]:
         """Returns a write's headers in a form whose condition holds at members of every release, or refuses the write."""

@@ -1,4 +1,4 @@
-"""The idempotency keys with which a write of a strict key needs no receipt. sdk/DESIGN.md has the reasons."""
+"""The idempotency keys with which a write needs no receipt. sdk/DESIGN.md has the reasons."""
 
 import os
 import time
@@ -6,6 +6,7 @@ from collections import defaultdict
 
 PREFIX = "ringd-series-"
 STRIPES = 1024  # a key is written only by the series of its stripe, so it has to remember few of them
+CLOCK_GAP_MAX = 0.05  # seconds by which the clocks may differ for an InsertSeries. Members allow twice that
 
 
 class Series:
@@ -36,3 +37,17 @@ class SeriesPool:
             return idle.pop()
         except IndexError:
             return Series(idle)
+
+
+class InsertSeries:
+    """The series of a single insert. The generated key has its time, and a hash of its random digits."""
+
+    def next_key(self) -> str:
+        time_ms, rest_ns = divmod(time.time_ns(), 1_000_000)
+        return f"{PREFIX}{time_ms:012x}{rest_ns >> 4:04x}{os.urandom(8).hex()}"
+
+
+def has_our_time(generated_key: str, began: float) -> bool:
+    """Reports whether this machine's clock agrees with the key of an insert that has just ended."""
+    generated = int(generated_key[-32:-20], 16) / 1000
+    return began - CLOCK_GAP_MAX <= generated <= time.time() + CLOCK_GAP_MAX

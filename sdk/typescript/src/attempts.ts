@@ -2,14 +2,14 @@
 import { randomUUID } from 'node:crypto';
 import { percentEncode, toBytes } from './encoding.js';
 import { ConditionFailed, Conflict, evidenceOf, MaybeApplied, type RingdError, ServiceError, Unavailable } from './errors.js';
-import { PREFIX, type Series } from './series.js';
+import { type InsertSeries, PREFIX, type Series } from './series.js';
 
 const FIRST_ATTEMPT = 'Ringd-First-Attempt';
 const UNFIT_FOR_HEADER = /[^ -~\x80-\xff]|^ | $/g;
 /** How long a refused series gives way to receipts. Each refusal costs about as much as a write. */
 const REST_FOR_MS = 600_000;
 
-const restingUntil = new WeakMap<Series, number>();
+const restingUntil = new WeakMap<Series | InsertSeries, number>();
 
 /** What may follow an attempt whose outcome is unknown. */
 export type Retry =
@@ -35,7 +35,7 @@ export class Attempts {
   constructor(
     public retry: Retry,
     idempotencyKey?: string,
-    private readonly series?: Series,
+    private readonly series?: Series | InsertSeries,
   ) {
     this.hasCallersKey = idempotencyKey !== undefined;
     if (idempotencyKey !== undefined) {
@@ -113,7 +113,7 @@ export class Attempts {
     this.id = randomUUID();
   }
 
-  /** Handles a refusal that may be due to the series: by a full key or a wrong clock. */
+  /** Handles a refusal that may be due to the series: by an old member, a full key or a wrong clock. */
   #seriesRefused(error: RingdError): boolean {
     if (this.maybeApplied) return error.field === FIRST_ATTEMPT; // another member may not have been rolled back
     if (this.series && error.field === 'request_id') restingUntil.set(this.series, performance.now() + REST_FOR_MS);

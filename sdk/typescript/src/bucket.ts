@@ -12,6 +12,7 @@ import { Lock, type LockOptions } from './lock.js';
 import { type AnyPatch, patchDocument } from './patch.js';
 import { withComparison } from './query.js';
 import { conditionHeaders, DELETE_OPTIONS, type DeleteOptions, type PutOptions, type Scope } from './scope.js';
+import { hasOurTime, InsertSeries } from './series.js';
 import { type FeedOptions, followFeed } from './streams.js';
 import { DELETE } from './update.js';
 
@@ -113,8 +114,14 @@ export class Bucket<V> {
       headers: scope.valueHeaders(metadata),
       body: scope.codec.encode(value),
     };
-    const inserted = await scope.call().sendForJson<EntryDocument>(request, new Attempts('keyed', idempotencyKey));
-    return keyOf(inserted.key, inserted.key_b64);
+    const call = scope.call();
+    const retry = await scope.onceRule(call, idempotencyKey);
+    const series = retry === 'series' && scope.cluster.sharesClock ? new InsertSeries() : undefined;
+    const beganMs = Date.now();
+    const inserted = await call.sendForJson<EntryDocument>(request, new Attempts(retry, idempotencyKey, series));
+    const key = keyOf(inserted.key, inserted.key_b64);
+    if (idempotencyKey === undefined) scope.cluster.sharesClock = hasOurTime(key, beganMs);
+    return key;
   }
 
   /** Deletes the key's values, if it has any. */
@@ -160,7 +167,7 @@ export class Bucket<V> {
 
   /**
    * Changes a strict key's JSON value atomically, in one request. An array is a JSON Patch, and a plain object a merge patch.
-   * Returns the new value. Rarely, a retry finds the patch applied but that value replaced, and returns undefined.
+   * Returns the new value, or undefined if an answer was lost and that value has been replaced before the retry.
    * The expiry stays unless the options set one.
    */
   @checked('key', 'patch', [...EXPIRY_OPTIONS, 'ifMatch', 'idempotencyKey'])
@@ -174,7 +181,9 @@ export class Bucket<V> {
       headers: { 'Content-Type': `application/${kind}-patch+json`, ...conditionHeaders(options) },
       body: toJson(document),
     };
-    const response = await scope.call().send(request, new Attempts('keyed', options.idempotencyKey));
+    const call = scope.call();
+    const retry = await scope.onceRule(call, options.idempotencyKey);
+    const response = await call.write(request, retry, options.idempotencyKey);
     return response.status === 200 ? scope.codec.decode(response.body) : undefined;
   }
 

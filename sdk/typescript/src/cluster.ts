@@ -34,6 +34,7 @@ export interface TypeFacts {
   last_write_wins: boolean;
   ttl: string;
   takesSeries: boolean;
+  takesAllSeries: boolean;
 }
 
 export class Cluster {
@@ -51,6 +52,8 @@ export class Cluster {
   readonly timeoutMs: number;
   readonly attemptTimeoutMs: number;
   readonly types = new Map<string, TypeFacts & { cachedUntil: number }>();
+  /** Whether the last generated key had this machine's time. */
+  sharesClock = false;
   isClosed = false;
   /** Only the clients of a test's server have it. */
   losesAnswer?: () => boolean;

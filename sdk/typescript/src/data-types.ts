@@ -6,7 +6,7 @@ import type { Call, Request } from './call.js';
 import { type BytesField, bytesOf, type Key, keyOf, percentEncode, type Query, toBase64, toBytes } from './encoding.js';
 import type { Page } from './entries.js';
 import { InvalidRequest } from './errors.js';
-import { toJson } from './json.js';
+import { parseJson, toJson } from './json.js';
 import type { Scope } from './scope.js';
 
 interface Field {
@@ -117,12 +117,12 @@ export class Counter extends DataType {
     const query = { ...this.scope.writeQuery, ...this.fieldQuery(), by };
     const request = { method: 'POST', path: this.path('counters'), query };
     const send = async (retry: Retry) => {
-      const { count } = await call.sendForJson<{ count: number | bigint }>(request, new Attempts(retry, idempotencyKey));
-      return count;
+      const response = await call.write(request, retry, idempotencyKey);
+      return parseJson<{ count: number | bigint }>(response.body).count;
     };
     const isKeyed = exactlyOnce && this.fields.length === 0 && !idempotencyKey && !(await this.#expires(call));
     try {
-      return await send(isKeyed ? 'keyed' : 'never');
+      return await send(isKeyed ? await this.scope.onceRule(call) : 'never');
     } catch (error) {
       if (!isKeyed || !(error instanceof InvalidRequest)) throw error;
       this.scope.cluster.types.delete(this.scope.type); // the type may have got a TTL since it was looked up

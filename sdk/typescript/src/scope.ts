@@ -128,7 +128,11 @@ export class Scope<V> {
     const cached = this.cluster.types.get(this.type);
     if (cached && cached.cachedUntil > performance.now()) return cached;
     const { body, headers } = await call.read({ method: 'GET', path: `/v1/types/${percentEncode(this.type)}` });
-    const facts = { ...parseJson<TypeFacts>(body), takesSeries: 'ringd-series' in headers };
+    const facts = {
+      ...parseJson<TypeFacts>(body),
+      takesSeries: 'ringd-series' in headers,
+      takesAllSeries: 'ringd-all-series' in headers,
+    };
     this.cluster.types.set(this.type, { ...facts, cachedUntil: performance.now() + TYPE_CACHED_FOR_MS });
     return facts;
   }
@@ -163,6 +167,12 @@ export class Scope<V> {
     if (idempotencyKey) return 'keyed';
     if (!(await this.isStrict(call))) return 'resend';
     return (await this.typeFacts(call)).takesSeries ? 'series' : 'keyed';
+  }
+
+  /** Returns how a patch, an increment or an insert is retried. */
+  async onceRule(call: Call, idempotencyKey?: string): Promise<Retry> {
+    if (idempotencyKey) return 'keyed';
+    return (await this.typeFacts(call)).takesAllSeries ? 'series' : 'keyed';
   }
 
   /** Returns the headers with which a write's condition holds at members of every release, or refuses the write. */

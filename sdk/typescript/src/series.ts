@@ -1,9 +1,12 @@
-// The idempotency keys with which a write of a strict key needs no receipt. sdk/DESIGN.md has the reasons.
+// The idempotency keys with which a write needs no receipt. sdk/DESIGN.md has the reasons.
 import { randomBytes } from 'node:crypto';
+import { type Key, toBytes } from './encoding.js';
 
 export const PREFIX = 'ringd-series-';
 /** A key is written only by the series of its stripe, so it has to remember few of them. */
 const STRIPES = 1021;
+/** How far the clocks may differ for an InsertSeries. Members allow twice that. */
+const CLOCK_GAP_MAX_MS = 50;
 
 /** A run of writes, each of which begins after the one before has a known outcome. */
 export class Series {
@@ -14,7 +17,7 @@ export class Series {
 
   nextKey(): string {
     this.#timeMs = Math.max(Date.now(), this.#timeMs + 1);
-    return `${PREFIX}${this.#timeMs.toString(16).padStart(12, '0')}${this.#name}`;
+    return `${PREFIX}${hex(this.#timeMs, 12)}${this.#name}`;
   }
 
   /** Lets another write continue the series. The stored key then forgets the outcome of this one. */
@@ -33,4 +36,27 @@ export class SeriesPool {
     this.#idle[stripe] ??= [];
     return this.#idle[stripe].pop() ?? new Series(this.#idle[stripe]);
   }
+}
+
+/** Orders the inserts of one millisecond. */
+const lastInsert = { timeMs: 0, number: 0 };
+
+/** The series of a single insert. The generated key has its time, and a hash of its random digits. */
+export class InsertSeries {
+  nextKey(): string {
+    const timeMs = Date.now();
+    lastInsert.number = timeMs === lastInsert.timeMs ? (lastInsert.number + 1) % 0x10000 : 0;
+    lastInsert.timeMs = timeMs;
+    return `${PREFIX}${hex(timeMs, 12)}${hex(lastInsert.number, 4)}${randomBytes(8).toString('hex')}`;
+  }
+}
+
+/** Reports whether this machine's clock agrees with the key of an insert that has just ended. */
+export function hasOurTime(generatedKey: Key, beganMs: number): boolean {
+  const generatedMs = Number.parseInt(toBytes(generatedKey).subarray(-32, -20).toString(), 16);
+  return beganMs - CLOCK_GAP_MAX_MS <= generatedMs && generatedMs <= Date.now() + CLOCK_GAP_MAX_MS;
+}
+
+function hex(n: number, digits: number): string {
+  return n.toString(16).padStart(digits, '0');
 }
