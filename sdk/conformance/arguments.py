@@ -104,7 +104,7 @@ METHODS: dict[str, dict[str, Method]] = {
         "wait_for_index": Method({"type": TEXT, "index": TEXT}, {"timeout": TIMEOUT}),
         "buckets": Method({}, {"type": TEXT}),
         "ping": Method({}, {"timeout": TIMEOUT}),
-        "transaction": Method({"function": FUNCTION}, {"timeout": TIMEOUT}),
+        "transaction": Method({"function": FUNCTION}, {"timeout": TIMEOUT, **ONCE}),
         "call": Method(
             {"service": KEY, "method": KEY, "key": KEY, "argument": ANYTHING},
             {"exactly_once": FLAG, "timeout": TIMEOUT, **ONCE}, required=3,
@@ -154,7 +154,7 @@ METHODS: dict[str, dict[str, Method]] = {
         **dict.fromkeys(["get", "delete"], Method({"bucket": BUCKET, "key": KEY})),
         "put": Method({"bucket": BUCKET, "key": KEY, "value": VALUE}, EXPIRY | METADATA),
         "get_many": Method({"bucket": BUCKET, "keys": KEYS}),
-        "patch": Method({"bucket": BUCKET, "key": KEY, "patch": PATCH}),
+        **dict.fromkeys(["patch", "patch_and_get"], Method({"bucket": BUCKET, "key": KEY, "patch": PATCH})),
     },
     "patch": {
         **dict.fromkeys(["set", "replace", "set_default", "append"], CHANGE),

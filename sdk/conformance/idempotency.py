@@ -8,7 +8,7 @@ from typing import Any
 
 import ringd
 
-from .case import Case
+from .case import Case, concurrently
 from .cluster import WITHIN, until
 from .failures import WRITE
 from .network import Exchange, Fate, lose_answer, problem, refuse
@@ -173,3 +173,41 @@ class Idempotency(Case):
         self.assertRaises(ringd.MaybeApplied, bucket.put, "a", 1)
         self.network.plan(WRITE, lose_answer, old_member)
         bucket.put("b", 1, if_absent=True)
+
+    def test_transactions_with_one_idempotency_key_commit_once(self) -> None:
+        bucket = self.bucket("strict")
+
+        def pay(tx: Any) -> str:
+            balance = tx.get(bucket, "k")
+            if not balance:
+                raise LookupError("the balance is too low")
+            tx.put(bucket, "k", balance - 1)
+            return "paid"
+
+        first, second, third = (f"{self.name}-{i}" for i in range(3))
+        self.assertRaises(LookupError, self.db.transaction, pay, idempotency_key=first)
+        bucket.put("k", 3)
+        results = concurrently(4, lambda _: self.db.transaction(pay, idempotency_key=first))
+        self.assertCountEqual(results, ["paid", None, None, None])
+        for key in None, second:
+            self.network.plan(WRITE, lose_answer, refuse(401))
+            with self.assertRaises(ringd.MaybeApplied) as raised:
+                self.db.transaction(pay, idempotency_key=key)
+            self.assertEqual(raised.exception.idempotency_key or None, key)
+        self.assertEqual(bucket.get("k"), 0)
+        self.assertIsNone(self.db.transaction(pay, idempotency_key=second))
+        self.assertRaises(LookupError, self.db.transaction, pay, idempotency_key=third)
+
+    def test_transaction_returns_what_its_patch_has_made(self) -> None:
+        bucket = self.bucket("strict")
+        bucket.put_many([("a", 10), ("b", 20), ("c", 30)])
+        add_one = self.library.Patch().increment("")
+
+        def add(tx: Any) -> Any:
+            a = tx.patch_and_get(bucket, "a", add_one)
+            tx.patch(bucket, "b", add_one)
+            return [a, tx.patch_and_get(bucket, "c", add_one)]
+
+        self.assertEqual([made.value for made in self.db.transaction(add)], [11, 31])
+        self.network.plan(WRITE, lose_answer)
+        self.assertEqual([made.value for made in self.db.transaction(add, idempotency_key=self.name)], [12, 32])

@@ -30,12 +30,12 @@ from ._lock import AsyncLock, Lock
 from ._patch import Patch
 from ._scope import Quorums
 from ._streams import TopicEvent
-from ._transaction import AsyncTransaction, Transaction
+from ._transaction import AsyncTransaction, Patched, Transaction
 from ._update import DELETE, Deletion
 
 __all__ = [
     "AsyncBucket", "AsyncClient", "AsyncLock", "AsyncTransaction", "BYTES", "BatchError", "Bucket", "Change", "Client", "Codec",
     "ConditionFailed", "Conflict", "DELETE", "DecodeError", "Deletion", "Denied", "Entry", "InvalidRequest", "JSON", "Key",
-    "Lock", "LockLost", "MapValue", "MaybeApplied", "NotFound", "Page", "Patch", "Quorums", "RingdError", "ServiceError",
-    "Sibling", "SiblingsError", "TEXT", "TopicEvent", "Transaction", "Unavailable", "Written",
+    "Lock", "LockLost", "MapValue", "MaybeApplied", "NotFound", "Page", "Patch", "Patched", "Quorums", "RingdError",
+    "ServiceError", "Sibling", "SiblingsError", "TEXT", "TopicEvent", "Transaction", "Unavailable", "Written",
 ]

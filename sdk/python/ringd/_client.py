@@ -165,10 +165,25 @@ class Client(BaseClient[Blocking]):
     _driver_class = Blocking
     _bucket_class = Bucket
 
+    @overload
+    def transaction(self, function: Callable[[Transaction], T], *, timeout: float | None = ...) -> T: ...
+
+    @overload
+    def transaction(
+        self, function: Callable[[Transaction], T], *, idempotency_key: str | None, timeout: float | None = ...
+    ) -> T | None: ...
+
     @checked
-    def transaction(self, function: Callable[[Transaction], T], *, timeout: float | None = None) -> T:
-        """Calls the function, and commits its writes atomically. If a key that it read has changed, calls it again."""
-        return cast(T, self._driver.run(transact(Call(self._cluster, timeout), Transaction, function)))
+    def transaction(
+        self, function: Callable[[Transaction], T], *, idempotency_key: str | None = None,
+        timeout: float | None = None,
+    ) -> T | None:
+        """Calls the function, and commits its writes atomically. If a key that it read has changed, calls it again.
+
+        Of all calls with one idempotency_key, at most one commits within 24 hours. The others return None.
+        """
+        steps = transact(Call(self._cluster, timeout), Transaction, function, idempotency_key)
+        return cast(T | None, self._driver.run(steps))
 
     def close(self) -> None:
         self._driver.close()
@@ -187,10 +202,25 @@ class AsyncClient(BaseClient[Async]):
     _driver_class = Async
     _bucket_class = AsyncBucket
 
+    @overload
+    async def transaction(self, function: Callable[[AsyncTransaction], Awaitable[T]], *, timeout: float | None = ...) -> T: ...
+
+    @overload
+    async def transaction(
+        self, function: Callable[[AsyncTransaction], Awaitable[T]], *, idempotency_key: str | None, timeout: float | None = ...
+    ) -> T | None: ...
+
     @checked
-    async def transaction(self, function: Callable[[AsyncTransaction], Awaitable[T]], *, timeout: float | None = None) -> T:
-        """Calls the function, and commits its writes atomically. If a key that it read has changed, calls it again."""
-        return cast(T, await self._driver.run(transact(Call(self._cluster, timeout), AsyncTransaction, function)))
+    async def transaction(
+        self, function: Callable[[AsyncTransaction], Awaitable[T]], *, idempotency_key: str | None = None,
+        timeout: float | None = None,
+    ) -> T | None:
+        """Calls the function, and commits its writes atomically. If a key that it read has changed, calls it again.
+
+        Of all calls with one idempotency_key, at most one commits within 24 hours. The others return None.
+        """
+        steps = transact(Call(self._cluster, timeout), AsyncTransaction, function, idempotency_key)
+        return cast(T | None, await self._driver.run(steps))
 
     async def close(self) -> None:
         await self._driver.close()

@@ -10,17 +10,19 @@ from ._attempts import Attempts, Retry
 from ._blocking import Blocking
 from ._bucket import BaseBucket
 from ._call import Call, Request
-from ._encoding import Key, V, bytes_field, decode, expiry_fields, query_string, to_base64
+from ._encoding import JSON, Codec, Key, V, bytes_field, decode, expiry_fields, query_string, to_base64, to_text
 from ._entries import Entry, metadata_of
-from ._errors import ConditionFailed, Conflict, RingdError
+from ._errors import ConditionFailed, Conflict, MaybeApplied, RingdError
 from ._json import to_json
 from ._methods import D
 from ._patch import AnyPatch, patch_document
-from ._scope import Scope
+from ._scope import Quorums, Scope
 from ._steps import Invoke, Sleep, Steps
 
 LATE_WRITE = "a write came after the transaction's function has ended: await everything that uses the transaction"
 READS_CHECKED_EVERY = 0.005  # seconds
+ONCE_BUCKET = "ringd-transactions"  # has the idempotency keys of committed transactions, as in the Go client
+ONCE_TTL = 24 * 3600
 
 
 class _Address(NamedTuple):
@@ -33,11 +35,28 @@ def _address(bucket: BaseBucket[Any, Any], key: Key) -> _Address:
     return _Address(bucket._scope.type, to_base64(bucket._scope.name), to_base64(key))
 
 
+class Patched(Generic[V]):
+    """The result of a patch in a transaction."""
+
+    def __init__(self, codec: Codec[V], key: Key) -> None:
+        self._codec = codec
+        self._key = key
+        self._data: bytes | None = None
+
+    @property
+    def value(self) -> V | None:
+        """What the patch has made. It is None until the transaction has committed, and rarely after a lost answer."""
+        return None if self._data is None else decode(self._codec, self._key, self._data)
+
+
 class BaseTransaction(Generic[D]):
     """Reads and writes of strict keys. The writes are only collected, so they are never awaited."""
 
-    def __init__(self, call: Call) -> None:
+    def __init__(self, call: Call, idempotency_key: str | None) -> None:
         self._call = call
+        self._idempotency_key = None if idempotency_key is None else to_text(idempotency_key)
+        self._first_type = ""  # of the first key that the function has used
+        self._patched: dict[_Address, Patched[Any]] = {}
         self._reads: dict[_Address, Entry[Any]] = {}
         self._writes: dict[_Address, tuple[str, dict[str, object]]] = {}
         self._reads_in_flight = 0
@@ -77,7 +96,16 @@ class BaseTransaction(Generic[D]):
         kind, document = patch_document(patch)
         self._write(_address(bucket, key), "patch", {f"{kind}_patch": deepcopy(document)})
 
+    @checked
+    def patch_and_get(self, bucket: BaseBucket[D, V], key: Key, patch: AnyPatch) -> Patched[V]:
+        """Is like patch. Its result has the new value once the transaction has committed."""
+        self.patch(bucket, key, patch)
+        result = Patched(bucket._scope.codec, key)
+        self._patched[_address(bucket, key)] = result
+        return result
+
     def _write(self, address: _Address, kind: str, fields: dict[str, object]) -> None:
+        self._first_type = self._first_type or address.type
         if self._has_ended:
             self._has_late_write = True
             raise ValueError(LATE_WRITE)
@@ -87,6 +115,7 @@ class BaseTransaction(Generic[D]):
 
     def _get_many(self, bucket: BaseBucket[D, V], keys: list[Key]) -> Steps[list[V | None]]:
         scope = bucket._scope.for_rewriting()
+        self._first_type = self._first_type or scope.type
         addresses = [_address(bucket, key) for key in keys]
         written = {address: self._written(address) for address in addresses if address in self._writes}
         unread = {address: key for address, key in zip(addresses, keys) if address not in written and address not in self._reads}
@@ -133,21 +162,38 @@ class BaseTransaction(Generic[D]):
             raise ValueError(LATE_WRITE)
         return result
 
+    def _claim_idempotency_key(self) -> Steps[bool]:
+        """Adds the idempotency key, if any, to the commit. Returns False if an earlier call has committed with it."""
+        if self._idempotency_key is None or not self._first_type:
+            return True
+        scope = Scope(self._call.cluster, self._first_type, ONCE_BUCKET, JSON, None, Quorums(), None)
+        address = _Address(scope.type, to_base64(scope.name), to_base64(self._idempotency_key))
+        self._reads[address] = yield from scope.read(self._call, self._idempotency_key)
+        if self._writes:
+            self._writes[address] = ("put", scope.value_fields(True) | expiry_fields(ONCE_TTL))
+        return not self._reads[address].siblings
+
     def _commit(self) -> Steps[bool]:
         """Returns False if a key has changed since it was read."""
         if not self._writes and len(self._reads) <= 1:
             return True
+        writes = [{kind: address._asdict() | fields} for address, (kind, fields) in self._writes.items()]
         body = to_json({
             "conditions": [{**address._asdict(), "version": str(entry.version)} for address, entry in self._reads.items()],
-            "operations": [{kind: address._asdict() | fields} for address, (kind, fields) in self._writes.items()],
+            "operations": [*writes, *({"get": address._asdict()} for address in self._patched)],
         })
         attempts = Attempts(Retry.KEYED if self._writes else Retry.READ)
         try:
-            yield from self._call.send(Request("POST", "/v1/transactions", body=body), attempts)
+            response = yield from self._call.send(Request("POST", "/v1/transactions", body=body), attempts)
+        except MaybeApplied as error:
+            error.idempotency_key = self._idempotency_key  # that of the request would not keep another call from committing
+            raise
         except (ConditionFailed, Conflict) as error:
             if error.field.startswith("operations"):
                 raise
             return False
+        for patched, result in zip(self._patched.values(), response.json()["results"][len(writes):]):
+            patched._data = bytes_field(result, "value") if result["found"] else None
         return True
 
 
@@ -175,17 +221,24 @@ class AsyncTransaction(BaseTransaction[Async]):
         return await bucket._driver.run(self._get_many(bucket, list(keys)))
 
 
-def transact(call: Call, begin: type[BaseTransaction[Any]], function: Callable[[Any], object]) -> Steps[Any]:
+def transact(
+    call: Call, begin: type[BaseTransaction[Any]], function: Callable[[Any], object], idempotency_key: str | None
+) -> Steps[Any]:
     while True:
-        transaction = begin(call)
+        transaction = begin(call, idempotency_key)
         try:
             result = yield from transaction._run(function)
         except Exception:
             # The exception counts only if the function has seen a state that really existed.
             transaction._writes.clear()
+            transaction._patched.clear()
+            if not (yield from transaction._claim_idempotency_key()):
+                return None  # the cause may be what the earlier call has written
             if (yield from transaction._commit()):
                 raise
         else:
+            if not (yield from transaction._claim_idempotency_key()):
+                return None
             if (yield from transaction._commit()):
                 return result
         if not (yield from call.back_off()):

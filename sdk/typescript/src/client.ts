@@ -77,11 +77,16 @@ export class Client {
     await waitForIndex(this.#cluster, type, index, timeoutMs);
   }
 
-  /** Calls work, and commits its writes atomically. If a key that it read has changed, calls it again. */
-  @checked('work', ['timeoutMs'])
-  async transaction<T>(work: (tx: Transaction) => T | Promise<T>, options: Timeout = {}): Promise<T> {
-    const { timeoutMs } = options;
-    return Transaction.run(new Call(this.#cluster, timeoutMs), work);
+  /**
+   * Calls work, and commits its writes atomically. If a key that it read has changed, calls it again.
+   * Of all calls with one idempotencyKey, at most one commits within 24 hours. The others return undefined.
+   */
+  transaction<T>(work: (tx: Transaction) => T | Promise<T>, options?: Timeout & { idempotencyKey?: undefined }): Promise<T>;
+  transaction<T>(work: (tx: Transaction) => T | Promise<T>, options: Timeout & Idempotency): Promise<T | undefined>;
+  @checked('work', ['idempotencyKey', 'timeoutMs'])
+  async transaction<T>(work: (tx: Transaction) => T | Promise<T>, options: Timeout & Idempotency = {}): Promise<T | undefined> {
+    const { idempotencyKey, timeoutMs } = options;
+    return Transaction.run(new Call(this.#cluster, timeoutMs), work, idempotencyKey);
   }
 
   /** Calls a method of a service's entity, and returns its result. The method's errors throw ServiceError. */

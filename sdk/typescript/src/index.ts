@@ -25,5 +25,5 @@ export type { Lock, LockOptions } from './lock.js';
 export { Patch } from './patch.js';
 export type { BucketOptions, DeleteOptions, PutOptions, Quorums } from './scope.js';
 export type { FeedOptions, SubscribeOptions, TopicEvent } from './streams.js';
-export type { Transaction } from './transaction.js';
+export type { Patched, Transaction } from './transaction.js';
 export { DELETE } from './update.js';

@@ -5,14 +5,40 @@ import { Attempts } from './attempts.js';
 import { errorIn } from './batches.js';
 import { Bucket } from './bucket.js';
 import { Call } from './call.js';
-import { decode, EXPIRY_OPTIONS, type Expiry, expiryFields, type Key, type Query, queryString, toBase64 } from './encoding.js';
+import {
+  type BytesField,
+  bytesOf,
+  decode,
+  EXPIRY_OPTIONS,
+  type Expiry,
+  expiryFields,
+  type Key,
+  type Query,
+  queryString,
+  toBase64,
+} from './encoding.js';
 import { type Entry, metadataOf, type Sibling } from './entries.js';
-import { ConditionFailed, Conflict } from './errors.js';
+import { ConditionFailed, Conflict, MaybeApplied } from './errors.js';
 import { parseJson, toJson } from './json.js';
 import { type AnyPatch, patchDocument } from './patch.js';
-import type { PutOptions, Scope } from './scope.js';
+import { type PutOptions, Scope } from './scope.js';
 
 const LATE_WRITE = "a write came after the transaction's function has ended: await everything that uses the transaction";
+/** Has the idempotency keys of committed transactions, as in the Go client. */
+const ONCE_BUCKET = 'ringd-transactions';
+const ONCE_TTL_MS = 24 * 3_600_000;
+
+/** The result of a patch in a transaction. */
+export class Patched<V> {
+  constructor(private readonly read: () => V | undefined) {}
+
+  /** What the patch has made. It is undefined until the transaction has committed, and rarely after a lost answer. */
+  get value(): V | undefined {
+    return this.read();
+  }
+}
+
+type Result = BytesField<'value'> & { found: boolean };
 
 interface Write {
   kind: 'put' | 'delete' | 'patch';
@@ -22,29 +48,38 @@ interface Write {
 /** Reads and writes of strict keys. The writes are only collected, so they are never awaited. */
 export class Transaction {
   readonly #call: Call;
-  // The keys of both maps are those of addressOf.
+  readonly #idempotencyKey?: string;
+  /** The bucket type of the first key that the function has used. */
+  #firstType?: string;
+  // The keys of the maps are those of addressOf.
   readonly #reads = new Map<string, Sibling | undefined>();
   readonly #writes = new Map<string, Write>();
+  /** The values that the commit returns for patchAndGet. */
+  readonly #patched = new Map<string, Buffer | undefined>();
   readonly #readsInFlight = new Set<Promise<unknown>>();
   #hasEnded = false;
   #hasLateWrite = false;
 
-  private constructor(call: Call) {
+  private constructor(call: Call, idempotencyKey?: string) {
     this.#call = call;
+    this.#idempotencyKey = idempotencyKey;
   }
 
-  static async run<T>(call: Call, work: (tx: Transaction) => T | Promise<T>): Promise<T> {
+  static async run<T>(call: Call, work: (tx: Transaction) => T | Promise<T>, idempotencyKey?: string): Promise<T | undefined> {
     do {
-      const tx = new Transaction(call);
+      const tx = new Transaction(call, idempotencyKey);
       let result: T;
       try {
         result = await tx.#run(work);
       } catch (error) {
         // The error counts only if the function has seen a state that really existed.
         tx.#writes.clear();
+        tx.#patched.clear();
+        if (!(await tx.#claimIdempotencyKey())) return undefined; // the cause may be what the earlier call has written
         if (await tx.#commit()) throw error;
         continue;
       }
+      if (!(await tx.#claimIdempotencyKey())) return undefined;
       if (await tx.#commit()) return result;
     } while (await call.backOff());
     throw new Conflict('other writes came before the transaction until the timeout');
@@ -61,6 +96,7 @@ export class Transaction {
   @checked('bucket', 'keys')
   async getMany<V>(bucket: Bucket<V>, keys: readonly Key[]): Promise<(V | undefined)[]> {
     const scope = Bucket.scopeOf(bucket);
+    this.#firstType ??= scope.type;
     const addresses = keys.map((key) => addressOf(bucket, key));
     const written = new Map<string, Buffer | undefined>();
     const unread = new Map<string, Key>();
@@ -112,6 +148,18 @@ export class Transaction {
     this.#write(addressOf(bucket, key), { kind: 'patch', fields });
   }
 
+  /** Is like patch. Its result has the new value once the transaction has committed. */
+  @checked('bucket', 'key', 'patch')
+  patchAndGet<V>(bucket: Bucket<V>, key: Key, patch: AnyPatch): Patched<V> {
+    this.patch(bucket, key, patch);
+    const address = addressOf(bucket, key);
+    this.#patched.set(address, undefined);
+    return new Patched(() => {
+      const data = this.#patched.get(address);
+      return data && decode(Bucket.scopeOf(bucket).codec, key, data);
+    });
+  }
+
   async #read<V>(scope: Scope<V>, keys: Key[]): Promise<Entry<V>[]> {
     await scope.requireStrict(this.#call, 'a transaction');
     if (keys.length === 1) return [await scope.read(this.#call, keys[0])];
@@ -132,6 +180,7 @@ export class Transaction {
   }
 
   #write(address: string, write: Write): void {
+    this.#firstType ??= JSON.parse(address).type;
     if (this.#hasEnded) {
       this.#hasLateWrite = true;
       throw new TypeError(LATE_WRITE);
@@ -159,18 +208,41 @@ export class Transaction {
     return result;
   }
 
+  /** Adds the idempotency key, if any, to the commit. Returns false if an earlier call has committed with it. */
+  async #claimIdempotencyKey(): Promise<boolean> {
+    if (this.#idempotencyKey === undefined || this.#firstType === undefined) return true;
+    const scope = new Scope(this.#call.cluster, ONCE_BUCKET, { type: this.#firstType });
+    const address = addressOf(new Bucket(scope), this.#idempotencyKey);
+    const { siblings } = await scope.read(this.#call, this.#idempotencyKey);
+    this.#reads.set(address, siblings[0]);
+    if (this.#writes.size > 0) {
+      const fields = { ...expiryFields({ ttlMs: ONCE_TTL_MS }), ...scope.valueFields(true) };
+      this.#writes.set(address, { kind: 'put', fields });
+    }
+    return siblings.length === 0;
+  }
+
   /** Returns false if a key has changed since it was read. */
   async #commit(): Promise<boolean> {
     if (this.#writes.size === 0 && this.#reads.size <= 1) return true;
+    const writes = [...this.#writes].map(([address, { kind, fields }]) => ({ [kind]: { ...JSON.parse(address), ...fields } }));
+    const patched = [...this.#patched.keys()];
     const body = toJson({
       conditions: [...this.#reads].map(([address, found]) => ({ ...JSON.parse(address), version: `${found?.version ?? 0}` })),
-      operations: [...this.#writes].map(([address, { kind, fields }]) => ({ [kind]: { ...JSON.parse(address), ...fields } })),
+      operations: [...writes, ...patched.map((address) => ({ get: JSON.parse(address) }))],
     });
     const attempts = new Attempts(this.#writes.size > 0 ? 'keyed' : 'read');
     try {
-      await this.#call.send({ method: 'POST', path: '/v1/transactions', body }, attempts);
+      const request = { method: 'POST', path: '/v1/transactions', body };
+      const { results } = await this.#call.sendForJson<{ results: Result[] }>(request, attempts);
+      for (const [i, address] of patched.entries()) {
+        const result = results[writes.length + i];
+        if (result?.found) this.#patched.set(address, bytesOf(result.value, result.value_b64));
+      }
       return true;
     } catch (error) {
+      // The idempotency key of the request would not keep another call from committing.
+      if (error instanceof MaybeApplied) error.idempotencyKey = this.#idempotencyKey;
       const isRefused = error instanceof ConditionFailed || error instanceof Conflict;
       if (!isRefused || error.field.startsWith('operations')) throw error;
       return false;
