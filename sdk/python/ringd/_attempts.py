@@ -108,7 +108,7 @@ class Attempts:
         self._id = str(uuid.uuid4())
 
     def _series_refused(self, error: RingdError) -> bool:
-        """Handles a refusal that may be due to the series: by an old member, a full key or a wrong clock."""
+        """Handles a refusal that may be due to the series: by a member of 0.8, a full key or a wrong clock."""
         if self.maybe_applied:
             return error.field == FIRST_ATTEMPT  # another member may not have been rolled back
         if self._series and error.field == "request_id":

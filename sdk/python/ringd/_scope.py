@@ -203,8 +203,9 @@ class Scope(Generic[V]):
         """Sends an empty patch. Unlike a plain change of the expiry, that takes an idempotency key, and loses no race."""
         headers = {"Content-Type": "application/json-patch+json"}
         request = Request("PATCH", self.key_path(key), self.write_query | expiry_fields(ttl), b"[]", headers)
+        retry = yield from self.once_rule(call, None)
         try:
-            yield from call.send(request, Attempts(Retry.KEYED))
+            yield from call.write(request, retry, None)
         except RingdError as error:
             if isinstance(error, NotFound) and error.field == "key":
                 return False

@@ -113,7 +113,7 @@ export class Attempts {
     this.id = randomUUID();
   }
 
-  /** Handles a refusal that may be due to the series: by an old member, a full key or a wrong clock. */
+  /** Handles a refusal that may be due to the series: by a member of 0.8, a full key or a wrong clock. */
   #seriesRefused(error: RingdError): boolean {
     if (this.maybeApplied) return error.field === FIRST_ATTEMPT; // another member may not have been rolled back
     if (this.series && error.field === 'request_id') restingUntil.set(this.series, performance.now() + REST_FOR_MS);

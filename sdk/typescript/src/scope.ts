@@ -277,7 +277,7 @@ export class Scope<V> {
       body: Buffer.from('[]'),
     };
     try {
-      await call.send(request, new Attempts('keyed'));
+      await call.write(request, await this.onceRule(call));
       return true;
     } catch (error) {
       if (error instanceof NotFound && error.field === 'key') return false;
