@@ -1,5 +1,6 @@
 """Clients learn the members of their cluster, and keep away from everything else."""
 
+import asyncio
 import json
 import socket
 import ssl
@@ -168,6 +169,18 @@ class Discovery(unittest.TestCase):
             self.assertEqual((serving(db), member.connections), ({"proxy"}, []))
 
         self.with_each_library(case)
+
+    def test_loop_can_end_although_its_client_was_not_closed(self) -> None:
+        db = ringd.AsyncClient([self.stub("m0").address], timeout=WITHIN)
+
+        async def other_tasks_after_a_call() -> int:
+            await db.bucket("b").get("k")
+            others = asyncio.all_tasks() - {asyncio.current_task()}
+            pending = (await asyncio.wait(others, timeout=WITHIN))[1] if others else set()  # a look may be in flight
+            await db.close()
+            return len(pending)
+
+        self.assertEqual(asyncio.run(other_tasks_after_a_call()), 0)
 
     def test_no_call_waits_for_a_member_that_is_out_of_reach(self) -> None:
         def case(library: Any) -> None:

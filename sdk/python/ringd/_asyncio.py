@@ -16,9 +16,9 @@ NEXT_ADDRESS_AFTER = 0.25  # seconds after which a connection also tries the hos
 
 
 class _LoopPool(Pool):
-    """The connections of one event loop, the limit on those in use, and the background task."""
+    """The connections of one event loop, the limit on those in use, and the background work."""
 
-    def __init__(self, tls: TlsFiles, size: int, background: asyncio.Task[None]) -> None:
+    def __init__(self, tls: TlsFiles, size: int, background: "_Background") -> None:
         super().__init__(_Connection, tls, size)
         self.background = background
         self.slots: defaultdict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(size))  # by origin
@@ -56,16 +56,36 @@ class Async:
         loop = asyncio.get_running_loop()
         pool = self._pools.get(loop)
         if not pool:  # also after a fork, or in a second asyncio.run
-            pool = _LoopPool(self._tls, self._pool_size, loop.create_task(self.run(self._background())))
+            pool = _LoopPool(self._tls, self._pool_size, _Background(self, self._background()))
             self._pools = {other: kept for other, kept in self._pools.items() if not other.is_closed()} | {loop: pool}
         return pool
 
     async def close(self) -> None:
         self._closed = True
         if pool := self._pools.get(asyncio.get_running_loop()):
-            pool.background.cancel()
             pool.close()
-            await asyncio.wait([pool.background])  # the loop also closes the sockets meanwhile
+            await pool.background.stop()  # the loop also closes the sockets meanwhile
+
+
+class _Background:
+    """Runs steps that mostly sleep. They are a task only between sleeps, because a loop that ends with a task complains."""
+
+    def __init__(self, driver: Async, steps: Steps[None]) -> None:
+        self._driver = driver
+        self._steps = steps
+        self._pending: asyncio.Task[None] | asyncio.TimerHandle
+        self._resume()
+
+    async def stop(self) -> None:
+        self._pending.cancel()
+        await (asyncio.wait([self._pending]) if isinstance(self._pending, asyncio.Task) else asyncio.sleep(0))
+
+    def _resume(self) -> None:
+        self._pending = asyncio.create_task(self._run_until_sleep())
+
+    async def _run_until_sleep(self) -> None:
+        if sleep := await _Run(self._driver).advance(self._steps, until=Sleep):
+            self._pending = asyncio.get_running_loop().call_later(sleep.seconds, self._resume)
 
 
 class _Run:
@@ -76,11 +96,11 @@ class _Run:
         self._stream: Answer | None = None
         self._silence_max = 0.0
 
-    async def advance(self, steps: Generator[Any, Any, Any]) -> Any:
-        """Performs effects, and returns the next Emit or the operation's result."""
+    async def advance(self, steps: Generator[Any, Any, Any], until: type = Emit) -> Any:
+        """Performs effects, and returns the next one of the given type, or the operation's result."""
         try:
             effect = next(steps)
-            while not isinstance(effect, Emit):
+            while not isinstance(effect, until):
                 try:
                     result = await self._perform(effect)
                 except (Exception, asyncio.CancelledError) as error:
