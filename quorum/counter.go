@@ -26,8 +26,8 @@ type CounterRead struct {
 }
 
 // latestLimits are the numbers of increments that a CounterRead asks for, one after the other. The
-// first covers what a few dozen callers have in flight.
-var latestLimits = [...]int{24, 96, 384, 1000}
+// first covers what a dozen callers have in flight.
+var latestLimits = [...]int{16, 64, 256, 1000}
 
 // CounterStep is what the caller of a CounterRead does next.
 type CounterStep uint8

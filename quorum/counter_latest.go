@@ -10,11 +10,13 @@ import (
 )
 
 // A busy counter has a record for each exactly-once increment of the last hours. Asked with
-// replica.Parts.Latest, an owner sends only the latest records, and a crdt.Subtotal for the older ones.
+// replica.Parts.Latest, an owner sends only the latest records, and the crdt.Subtotal of all.
 // Owners differ mostly in the latest records, because those may still be in flight.
 //
-//  1. The *cut* is the first name from which every owner has sent all its records.
-//  2. Owners *agree* if they have the same sum, and the same subtotal before the cut.
+//  1. Owners *agree* up to a name, the *cut*, if they have the same sum, and the same subtotal for
+//     the records before the cut.
+//  2. The read tries a cut behind all records, and then the first name from which every owner has
+//     sent all its records.
 //  3. If R owners agree, the read merges their other parts as usual, and adds the subtotal. The
 //     result is that of reading all records from these owners.
 //  4. Otherwise it asks the remaining owners, so that one owner that has missed increments costs
@@ -31,7 +33,10 @@ func mergeLatest(r int, merge pageMerge) pageMerge {
 		case cut == "":
 			return merge(answers, findDisputes)
 		}
-		agreeing, older, err := agreeingOwners(answers, cut, r)
+		agreeing, older, err := agreeingOwners(answers, "", r)
+		if agreeing == nil && err == nil {
+			agreeing, older, err = agreeingOwners(answers, cut, r)
+		}
 		switch {
 		case err != nil:
 			return Result{Err: replica.Errorf(replica.KindCorrupt, "decoding an owner's answer: %v", err)}, nil
@@ -51,8 +56,9 @@ func mergeLatest(r int, merge pageMerge) pageMerge {
 	}
 }
 
-// cutOf returns the cut, which is empty if no owner has left out records. The result isComplete is
-// false if an owner has sent the first of several pages instead, as release 0.8 does.
+// cutOf returns the first name from which every owner has sent all its records. It is empty if no owner
+// has left out any. The result isComplete is false if an owner has sent the first of several pages
+// instead, as release 0.8 does.
 func cutOf(answers []replica.Message) (cut string, isComplete bool) {
 	for _, m := range answers {
 		a := m.(replica.PartsAnswer)
@@ -60,7 +66,7 @@ func cutOf(answers []replica.Message) (cut string, isComplete bool) {
 		switch {
 		case !a.Done:
 			return "", false
-		case a.Omitted == nil:
+		case a.Subtotal == nil:
 		case first < 0:
 			return "", false
 		default:
@@ -83,7 +89,8 @@ type olderRecords struct {
 }
 
 // agreeingOwners returns the answers of r owners that agree, without the increments before the cut,
-// and the subtotal of those increments. It returns nil if fewer owners agree.
+// and the subtotal of those increments. It returns nil if fewer owners agree. An empty cut lies behind
+// all records.
 func agreeingOwners(answers []replica.Message, cut string, r int) ([]replica.Message, crdt.Subtotal, error) {
 	groups := make(map[olderRecords][]replica.Message)
 	for _, m := range answers {
@@ -103,32 +110,37 @@ func agreeingOwners(answers []replica.Message, cut string, r int) ([]replica.Mes
 func splitAt(a replica.PartsAnswer, cut string) (older olderRecords, rest replica.PartsAnswer, _ error) {
 	rest = replica.PartsAnswer{Seen: a.Seen, Done: true}
 	var records crdt.Records
-	if a.Omitted != nil {
-		records.AddSubtotal(*a.Omitted)
+	if a.Subtotal != nil {
+		records.AddSubtotal(*a.Subtotal)
 	}
 	for i, name := range a.Names {
-		if name >= cut || !isIncrement(name) {
-			rest.Names = append(rest.Names, name)
-			rest.Objects = append(rest.Objects, a.Objects[i])
-		}
-		if name >= cut {
-			continue
-		}
 		_, part, err := crdt.CutObject(name)
 		if err != nil {
 			return older, rest, err
 		}
-		if part == "" { // the ordinary increments
+		isSum, isPlain := part == sumSuffix, part == ""
+		isOlder := !isSum && !isPlain && (cut == "" || name < cut)
+		if !isOlder {
+			rest.Names = append(rest.Names, name)
+			rest.Objects = append(rest.Objects, a.Objects[i])
+		}
+		var apply func(string, []causal.Sibling) error
+		switch {
+		case isSum, isOlder && a.Subtotal == nil:
+			apply = records.Add
+		case !isPlain && !isOlder && a.Subtotal != nil:
+			apply = records.Subtract
+		default:
 			continue
 		}
 		o, err := causal.DecodeObject(a.Objects[i])
 		if err != nil {
 			return older, rest, err
 		}
-		if part == sumSuffix {
+		if isSum {
 			older.sumDigest = o.Digest()
 		}
-		if err := records.Add(part, o.Siblings); err != nil {
+		if err := apply(part, o.Siblings); err != nil {
 			return older, rest, err
 		}
 	}

@@ -25,6 +25,7 @@ func TestLatestIncrements(t *testing.T) {
 	}{
 		{name: "equal owners", a: "s456", b: "s456", c: "s456", count: 6, asked: 2},
 		{name: "an increment in flight", a: "s45", b: "s456", c: "s45", count: 6, asked: 2},
+		{name: "an increment in flight beside a whole answer", a: "s4", b: "s45", c: "s4", count: 5, asked: 2},
 		{name: "one owner has removed the folded increments", a: "s456", b: "s123456", c: "s456", count: 6, asked: 2},
 		{name: "one owner has missed an old increment", a: "s56", b: "s456", c: "s456", count: 6, asked: 3},
 		{name: "one owner lacks the sum", a: "123456", b: "s123456", c: "s123456", count: 6, asked: 3},

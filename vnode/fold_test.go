@@ -76,15 +76,16 @@ func (b *bench) counterParts(m replica.Parts) (a replica.PartsAnswer, sum crdt.R
 	}
 	for i, name := range a.Names {
 		o, err := causal.DecodeObject(a.Objects[i])
-		if err == nil && name != m.Key.Key {
+		isInSubtotal := a.Subtotal != nil && name != counterPart(crdt.Folded()).Key
+		if err == nil && name != m.Key.Key && !isInSubtotal {
 			err = sum.Add(name[len(m.Key.Key):], o.Siblings)
 		}
 		if err != nil {
 			b.t.Fatal(err)
 		}
 	}
-	if a.Omitted != nil {
-		sum.AddSubtotal(*a.Omitted)
+	if a.Subtotal != nil {
+		sum.AddSubtotal(*a.Subtotal)
 	}
 	return a, sum
 }

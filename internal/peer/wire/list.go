@@ -111,7 +111,7 @@ const subtotalBytes = 80
 
 func sizeOfPartsAnswer(m replica.PartsAnswer) int {
 	n := entryBytes*len(m.Seen) + cellVectorsBytes(m.Imported)
-	if m.Omitted != nil {
+	if m.Subtotal != nil {
 		n += subtotalBytes
 	}
 	for i := range m.Names {
@@ -132,8 +132,8 @@ func packPartsAnswer(m replica.PartsAnswer) (*peerpb.PartsAnswer, error) {
 	for i, name := range m.Names {
 		out.Names[i] = []byte(name)
 	}
-	if m.Omitted != nil {
-		out.Omitted = m.Omitted.Append(nil)
+	if m.Subtotal != nil {
+		out.Subtotal = m.Subtotal.Append(nil)
 	}
 	return out, err
 }
@@ -150,12 +150,12 @@ func unpackPartsAnswer(a *peerpb.PartsAnswer) (replica.PartsAnswer, error) {
 		}
 		out.Names = append(out.Names, string(name))
 	}
-	if encoded := a.GetOmitted(); len(encoded) > 0 {
-		omitted, err := crdt.DecodeSubtotal(encoded)
+	if encoded := a.GetSubtotal(); len(encoded) > 0 {
+		subtotal, err := crdt.DecodeSubtotal(encoded)
 		if err != nil {
 			return out, fmt.Errorf("%w: invalid PartsAnswer message: %w", ErrMalformed, err)
 		}
-		out.Omitted = &omitted
+		out.Subtotal = &subtotal
 	}
 	var err error
 	out.Seen, err = unpackVector(a.GetSeen())

@@ -27,7 +27,8 @@ func Increment(n int) crdt.Part {
 // in order: "s456" is the sum and the increments 4, 5 and 6. A final "r" is the tombstone of a seventh.
 func Answer(t testing.TB, held string, ask replica.Parts) replica.PartsAnswer {
 	answer := replica.PartsAnswer{Seen: seen, Done: true}
-	var omitted crdt.Records
+	var all crdt.Records
+	isAbridged := false
 	for i, record := range held {
 		part, o := crdt.Folded(), sum(t)
 		if record == 'r' {
@@ -40,14 +41,11 @@ func Answer(t testing.TB, held string, ask replica.Parts) replica.PartsAnswer {
 		if name <= ask.After || !strings.HasPrefix(name, ask.Key.Key) {
 			continue
 		}
-		isOmitted := ask.Latest && record != 's' && i < len(held)-ask.Limit
-		if isOmitted || record == 's' {
-			if err := omitted.Add(string(part.Append(nil)), o.Siblings); err != nil {
-				t.Fatal(err)
-			}
+		if err := all.Add(string(part.Append(nil)), o.Siblings); err != nil {
+			t.Fatal(err)
 		}
-		if isOmitted {
-			answer.Omitted = new(omitted.Subtotal())
+		if ask.Latest && record != 's' && i < len(held)-ask.Limit {
+			isAbridged = true
 			continue
 		}
 		if !ask.Latest && len(answer.Names) == ask.Limit {
@@ -59,6 +57,9 @@ func Answer(t testing.TB, held string, ask replica.Parts) replica.PartsAnswer {
 		}
 		answer.Names = append(answer.Names, name)
 		answer.Objects = append(answer.Objects, causal.AppendObject(nil, o))
+	}
+	if isAbridged {
+		answer.Subtotal = new(all.Subtotal())
 	}
 	return answer
 }

@@ -168,7 +168,7 @@ const recordsPerPage = 40
 
 // latestDivisor makes reads ask for fewer of a counter's latest increments, so that owners often send
 // subtotals, and often differ in them.
-const latestDivisor = 24
+const latestDivisor = 16
 
 // pagedReadsEvery selects the runs in which members always read all pages of a counter, as they do while
 // an owner runs release 0.8.

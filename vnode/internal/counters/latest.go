@@ -10,7 +10,7 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// A read of a counter asks only for its latest increments, and for a subtotal of the others (see
+// A read of a counter asks only for its latest increments, and for the subtotal of all (see
 // replica.Parts.Latest). The subtotal comes from the counter's cached summary.
 
 // Rebase makes the summary of k's counter fit the given sum of its old increments. What an increment
@@ -53,7 +53,7 @@ func (cs *Counters) IsBasedOn(k replica.Key, sum causal.Object) bool {
 
 // Abridge takes the last parts of k's counter, and returns the parts for an answer to
 // replica.Parts.Latest: the ordinary increments, the sum, and the exactly-once increments among the
-// given parts. It also returns the subtotal of the other increments, or nil if there can be none.
+// given parts. It also returns the subtotal of all increments, or nil if none is left out.
 // IsBasedOn has to be true for the stored sum.
 func (cs *Counters) Abridge(
 	k replica.Key, last []records.ScannedObject,
@@ -68,26 +68,11 @@ func (cs *Counters) Abridge(
 			parts = append(parts, records.ScannedObject{StoredObject: s})
 		}
 	}
-	isIncrement := func(s records.ScannedObject) bool { return s.Key.Key > sumKey.Key }
-	if !isIncrement(last[0]) {
-		first := slices.IndexFunc(last, isIncrement)
-		if first >= 0 {
-			parts = append(parts, last[first:]...)
-		}
+	increments := slices.DeleteFunc(last, func(s records.ScannedObject) bool { return s.Key.Key <= sumKey.Key })
+	parts = append(parts, increments...)
+	if len(increments) < len(last) {
 		return parts, nil, nil
 	}
-	omitted := cs.summaries[counter].records
-	for _, s := range last {
-		if s.Err != nil {
-			return nil, nil, s.Err
-		}
-		o, err := cs.batch.WithValues(s.Key, s.Object)
-		if err != nil {
-			return nil, nil, err
-		}
-		if err := omitted.Subtract(s.Key.Key[len(counter.Key):], o.Siblings); err != nil {
-			return nil, nil, err
-		}
-	}
-	return append(parts, last...), new(omitted.Subtotal()), nil
+	summary := cs.summaries[counter]
+	return parts, new(summary.records.Subtotal()), nil
 }
