@@ -205,6 +205,8 @@ class Discovery(unittest.TestCase):
             self.assertEqual(serving(db), {"m0"})
             upgraded.restart_as("ours")
             until(lambda: serving(db) == {"m0", "m1"})
+            old.restart_as(None)
+            until(lambda: serving(db) == {"m0", "m1"})
 
         self.with_each_library(case)
 
