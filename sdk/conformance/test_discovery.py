@@ -29,6 +29,8 @@ class Stub(ThreadingHTTPServer):
         self.cluster = cluster
         self.address = f"127.0.0.1:{self.server_port}"
         self.listed = [self]
+        self.wire_version = 12 if cluster else 11  # as the cluster lists it
+        self.refuses_logins = False
         self.is_frozen = False
         self.requests: list[str] = []  # each with its login
         self.connections: list[socket.socket] = []
@@ -66,7 +68,7 @@ class StubHandler(BaseHTTPRequestHandler):
         if stub.is_frozen:
             return
         alike = {"state": "joined", "role": "storage", "liveness": "ALIVE"}
-        rows = [{"name": member.name, "http_address": member.address, **alike} for member in stub.listed]
+        rows = [{"name": m.name, "http_address": m.address, "wire_version": m.wire_version, **alike} for m in stub.listed]
         status = {"cluster_id": stub.cluster or "ours", "members": rows}
         body = json.dumps(status if self.path == "/v1/status" else stub.name).encode()
         self.send_response_only(200)
@@ -157,6 +159,22 @@ class Discovery(unittest.TestCase):
                     stub.restart_as(successor)
                 self.assertRaises(ringd.Unavailable, db.bucket("b", timeout=6).get, "k")
                 self.assertEqual(set(given.requests + learned.requests), {"HEAD /healthz"})
+
+        self.with_each_library(case)
+
+    def test_login_does_not_go_to_the_successor_of_a_killed_member(self) -> None:
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for command in "ca", "member m* 127.0.0.1 --out=all":
+            Cluster(folder).ringctl("cert", *command.split())
+
+        def case(library: Any) -> None:
+            given = self.stub("m0", tls_dir=folder / "all")
+            db = self.connect(library, [given.address], ca_file=f"{folder}/all/ca.crt", user="shop", password="secret")
+            await_look(given)
+            for successor in None, "theirs":
+                given.restart_as(successor)
+                self.assertRaises(ringd.Unavailable, db.bucket("b", timeout=6).get, "k")
+                self.assertEqual(set(given.requests), {"HEAD /healthz"})
 
         self.with_each_library(case)
 

@@ -24,6 +24,8 @@ class Member:
     """It is set only for an address that the client has learned. The certificate then has to have it, and not the host."""
     cluster_id: str = ""
     """If it is set, each new connection has to show that it leads to this cluster."""
+    must_name_cluster: bool = False
+    """Whether the cluster has listed the address for a member of release 0.9 or later."""
     peer: str = ""
     """The IP address and port of the last connection."""
     is_foreign: bool = False
@@ -52,7 +54,7 @@ class Member:
     def may_be(self, cluster_id: str | None) -> bool:
         """Reports whether a connection on which that cluster was named is fit for requests. Members of 0.8 name none."""
         if cluster_id is None:
-            return not self.name and self.vacated not in (self.address, self.peer)
+            return not self.name and not self.must_name_cluster and self.vacated not in (self.address, self.peer)
         return cluster_id == self.cluster_id
 
     def answered(self) -> None:
@@ -105,6 +107,7 @@ class Cluster:
         self.types.clear()
         for member in self.given:
             member.is_foreign = False
+            member.must_name_cluster = False
             member.vacated = ""
 
     def earn_retry(self) -> None:

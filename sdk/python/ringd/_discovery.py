@@ -15,6 +15,7 @@ FIRST_LOOK_AFTER = 1  # a short program never pays for it
 LOOK_EVERY = 5
 
 ASKS_MAX = 3  # members, in one look
+NAMES_CLUSTER_SINCE = 12  # the wire version of release 0.9
 
 
 def watch(reference: weakref.ref[Cluster]) -> Steps[None]:
@@ -47,7 +48,11 @@ def _follow(cluster: Cluster, source: Member, status: dict[str, Any]) -> Steps[N
     for member in cluster.given:
         if member.vacated:
             yield from _greet(cluster, member)  # its host name may lead to another member by now
-        member.vacated = "" if member.address_among(listed) else member.address_among(cluster.learned) or member.vacated
+        if address := member.address_among(listed):
+            member.vacated = ""
+            member.must_name_cluster = listed[address]["wire_version"] >= NAMES_CLUSTER_SINCE
+        else:
+            member.vacated = member.address_among(cluster.learned) or member.vacated
     members = [member for member in cluster.given if not member.vacated]
     covered = {member.address_among(listed) for member in members}
     scheme = "https" if source.has_tls else "http"

@@ -114,6 +114,7 @@ export class Cluster {
     this.types.clear();
     for (const member of this.given) {
       member.isForeign = false;
+      member.mustNameCluster = false;
       member.vacated = undefined;
     }
   }

@@ -10,10 +10,12 @@ const LOOK_EVERY_MS = 5000;
 const ASKS_MAX = 3;
 /** In this pause before each request, a program that has nothing else to do ends. */
 const PAUSE_MS = 10;
+/** The wire version of release 0.9. */
+const NAMES_CLUSTER_SINCE = 12;
 
 interface Status {
   cluster_id: string;
-  members: Record<'name' | 'http_address' | 'state' | 'role' | 'liveness', string>[];
+  members: (Record<'name' | 'http_address' | 'state' | 'role' | 'liveness', string> & { wire_version: number })[];
 }
 
 /** Ends when the client is closed or freed. */
@@ -44,7 +46,9 @@ async function follow(cluster: Cluster, source: Member, status: Status): Promise
   if (cluster.id !== status.cluster_id) return;
   for (const member of cluster.given) {
     if (member.vacated) await greet(cluster, member); // its host name may lead to another member by now
-    member.vacated = member.addressAmong(listed) ? undefined : (member.addressAmong(cluster.learned) ?? member.vacated);
+    const row = listed.get(member.addressAmong(listed) ?? '');
+    member.vacated = row ? undefined : (member.addressAmong(cluster.learned) ?? member.vacated);
+    if (row) member.mustNameCluster = row.wire_version >= NAMES_CLUSTER_SINCE;
   }
   const members = cluster.given.filter((member) => !member.vacated);
   const covered = new Set(members.map((member) => member.addressAmong(listed)));

@@ -51,6 +51,8 @@ export class Member {
   name?: string;
   /** If it is set, each new connection has to show that it leads to this cluster. */
   clusterId = '';
+  /** Whether the cluster has listed the address for a member of release 0.9 or later. */
+  mustNameCluster = false;
   /** Whether the last connection has led to something other than the cluster. */
   isForeign = false;
   /** For a given address whose member has left: the address that this member has advertised. */
@@ -216,7 +218,7 @@ export class Member {
   /** Reports whether a connection on which that cluster was named is fit for requests. Members of 0.8 name none. */
   #mayBe(clusterId: unknown): boolean {
     if (clusterId !== undefined) return clusterId === this.clusterId;
-    return !this.name && this.vacated !== this.url.host && this.vacated !== this.#peer;
+    return !this.name && !this.mustNameCluster && this.vacated !== this.url.host && this.vacated !== this.#peer;
   }
 }
 
