@@ -71,7 +71,7 @@ class StubHandler(BaseHTTPRequestHandler):
         rows = [{"name": m.name, "http_address": m.address, "wire_version": m.wire_version, **alike} for m in stub.listed]
         status = {"cluster_id": stub.cluster or "ours", "members": rows}
         body = json.dumps(status if self.path == "/v1/status" else stub.name).encode()
-        self.send_response_only(200)
+        self.send_response_only(401 if stub.refuses_logins else 200)
         self.send_header("Content-Length", str(len(body)))
         if stub.cluster and self.path == "/healthz":
             self.send_header("Ringd-Cluster", stub.cluster)
@@ -175,6 +175,22 @@ class Discovery(unittest.TestCase):
                 given.restart_as(successor)
                 self.assertRaises(ringd.Unavailable, db.bucket("b", timeout=6).get, "k")
                 self.assertEqual(set(given.requests), {"HEAD /healthz"})
+
+        self.with_each_library(case)
+
+    def test_idle_client_stops_asking_once_its_login_is_refused(self) -> None:
+        def case(library: Any) -> None:
+            refusing, control = self.stub("m0"), self.stub("m1")
+            db = self.connect(library, [refusing.address])
+            refusing.refuses_logins = True
+            refusing.requests.clear()
+            self.connect(library, [control.address])
+            await_look(control)
+            await_look(control)
+            self.assertLessEqual(refusing.requests.count("GET /v1/status"), 1)
+            refusing.refuses_logins = False
+            db.bucket("b").get("k")
+            await_look(refusing)
 
         self.with_each_library(case)
 

@@ -180,5 +180,5 @@ class Call:
         is_missing_key = response.status == 404 and "/keys/" in request.path and "etag" in response.headers
         if response.status > 300 and not (is_missing_key and attempts.retry is Retry.READ):
             raise error_of_response(response.status, response.body, response.headers.get("retry-after", ""))
-        self.cluster.earn_retry()
+        self.cluster.note_success()
         return response

@@ -69,6 +69,7 @@ class Cluster:
         self.id = ""  # until the client follows the cluster
         self.given = [Member(origin) for origin in origins]
         self.learned: dict[str, Member] = {}  # all that the cluster lists, by their advertised addresses
+        self.is_login_refused = False  # by a look at the cluster, with no success of a call since
         self.members = self.given  # those that take turns
         self.headers: dict[str, str] = {}
         self.series = SeriesPool()
@@ -110,7 +111,8 @@ class Cluster:
             member.must_name_cluster = False
             member.vacated = ""
 
-    def earn_retry(self) -> None:
+    def note_success(self) -> None:
+        self.is_login_refused = False
         self._budget = min(self._budget + BUDGET_PER_SUCCESS, BUDGET_MAX)
 
     def spend_retry(self) -> bool:

@@ -30,10 +30,15 @@ def watch(reference: weakref.ref[Cluster]) -> Steps[None]:
 
 
 def _look(cluster: Cluster) -> Steps[None]:
+    if cluster.is_login_refused:  # each further refusal would be a line in the audit log
+        return
     tried: set[Member] = set()
     while len(tried) < ASKS_MAX and (member := cluster.pick(tried)) not in tried:
         tried.add(member)
         response = yield from _ask(cluster, member, "GET", "/v1/status", cluster.headers)
+        if response and response.status == 401:
+            cluster.is_login_refused = True
+            return
         if response and response.status == 200:
             yield from _follow(cluster, member, response.json())
             return

@@ -66,7 +66,7 @@ export class Call {
           throw new NoAnswer(member.url.origin, new Error('the test has lost the answer'), true);
         }
         checkStatus(request, response);
-        cluster.earnRetry();
+        cluster.noteSuccess();
         return response;
       } catch (error) {
         failure = expected(error);

@@ -54,6 +54,8 @@ export class Cluster {
   readonly types = new Map<string, TypeFacts & { cachedUntil: number }>();
   /** Whether the last generated key had this machine's time. */
   sharesClock = false;
+  /** By a look at the cluster, with no success of a call since. */
+  isLoginRefused = false;
   isClosed = false;
   /** Only the clients of a test's server have it. */
   losesAnswer?: () => boolean;
@@ -119,7 +121,8 @@ export class Cluster {
     }
   }
 
-  earnRetry(): void {
+  noteSuccess(): void {
+    this.isLoginRefused = false;
     this.#budget = Math.min(this.#budget + BUDGET_PER_SUCCESS, BUDGET_MAX);
   }
 

@@ -28,12 +28,17 @@ export async function watch(reference: WeakRef<Cluster>): Promise<void> {
 }
 
 async function look(cluster: Cluster): Promise<void> {
+  if (cluster.isLoginRefused) return; // each further refusal would be a line in the audit log
   const tried: Member[] = [];
   while (tried.length < ASKS_MAX) {
     const member = cluster.pick(tried, performance.now());
     if (tried.includes(member)) return;
     tried.push(member);
     const response = await ask(cluster, member, 'GET', '/v1/status', cluster.headers);
+    if (response?.status === 401) {
+      cluster.isLoginRefused = true;
+      return;
+    }
     if (response?.status === 200) return follow(cluster, member, JSON.parse(response.body.toString()));
   }
 }
