@@ -332,6 +332,13 @@ class TypeScript(suite.Conformance):
         self.library.read_at_once(self.bucket(), ["a", "b", "slow", "c"], note)
         self.assertEqual(len(self.network.seen("POST")), 1)
 
+    def test_key_that_fails_in_a_batch_is_not_taken_for_missing(self) -> None:
+        self.bucket().put_many([("a", 1), ("b", 2), ("c", 3)])
+        failed = {"error": {"status": 503, "kind": "unavailable", "detail": "1 of 2 owners answered"}}
+        self.network.plan("POST", lambda exchange: exchange.reply(200, {"results": [failed, failed]}))
+        entries = self.library.read_at_once(self.connect(self.network.addresses).bucket(self.name), ["a", "b", "c"])
+        self.assertEqual(([entry.value for entry in entries], len(self.network.seen("POST"))), ([1, 2, 3], 1))
+
     def test_gets_of_a_failed_batch_are_sent_alone(self) -> None:
         self.bucket().put_many([("a", 1), ("b", 2), ("c", 3)])
         for fate in refuse(400), refuse(429), lose_answer:
