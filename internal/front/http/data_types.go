@@ -285,6 +285,9 @@ type counter struct {
 
 func increment(x *requestState) error {
 	o := &x.options
+	if err := o.checkIncrementTime(); err != nil {
+		return err
+	}
 	write, err := o.writeOptions()
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/clientseries"
 )
 
@@ -15,6 +16,10 @@ import (
 // insertClockGapMax is how far the time in a generated key may be from the member's clock. It has to
 // cover the request's way to the member.
 const insertClockGapMax = 100 * time.Millisecond
+
+// incrementClockGapMax is the same for an increment. A counter's increments are ordered by the time of
+// their ids, and a read is cheap only if those in flight are among the latest.
+const incrementClockGapMax = time.Second
 
 // allSeriesWireVersion is the wire version of release 0.9. Earlier releases take series only for puts
 // and deletions.
@@ -45,6 +50,23 @@ func (o *requestOptions) isRepeated() bool {
 	return isInSeries && !o.isFirstAttempt
 }
 
+// checkIncrementTime refuses the first attempt of an increment of a series, if the client's clock is wrong.
+func (o *requestOptions) checkIncrementTime() error {
+	if !o.isFirstAttempt || len(o.requestID) != len(causal.RequestID{}) {
+		return nil
+	}
+	if gap := clock.Wall().Sub(causal.RequestID(o.requestID).Time()).Abs(); gap > incrementClockGapMax {
+		return clockGapError("request_id", gap, incrementClockGapMax)
+	}
+	return nil
+}
+
+func clockGapError(field string, gap, limit time.Duration) error {
+	return replica.Invalid(field,
+		"the time in the Idempotency-Key is %v from the member's clock, above the limit of %v: use a random idempotency key",
+		gap.Round(time.Millisecond), limit)
+}
+
 // setInsertID sets the request id of an insert that belongs to a series. The generated key follows from
 // that id, so a first attempt is refused unless the id is hard to guess, and has the member's time.
 func (x *requestState) setInsertID() error {
@@ -61,9 +83,7 @@ func (x *requestState) setInsertID() error {
 		return replica.Invalid(paramFirstAttempt.name,
 			"needs an Idempotency-Key of a series, which for an insert has 20 random hex digits after the time")
 	case gap > insertClockGapMax:
-		return replica.Invalid(paramFirstAttempt.name,
-			"the time in the Idempotency-Key is %v from the member's clock, above the limit of %v: use a random idempotency key",
-			gap.Round(time.Millisecond), insertClockGapMax)
+		return clockGapError(paramFirstAttempt.name, gap, insertClockGapMax)
 	}
 	return nil
 }

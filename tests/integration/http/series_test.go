@@ -28,10 +28,21 @@ func TestARetriedPatchOfASeriesReturnsItsOwnValueOrNone(t *testing.T) {
 }
 
 func TestAnIncrementOfASeriesCountsOnce(t *testing.T) {
-	increment, now := "POST /v1/types/counters/buckets/b/counters/"+fresh(), time.Now()
-	send(t, increment, "", seriesKey(1, now, 0), laterAttempt).is(200, `"count":1}`)
-	send(t, increment, "", seriesKey(1, now, 1), firstAttempt).is(200, `"count":2}`)
-	send(t, increment, "", seriesKey(1, now, 0), firstAttempt).is(200, `"count":2}`)
+	increment := "POST /v1/types/counters/buckets/b/counters/" + fresh()
+	first := seriesKey(1, time.Now(), 0)
+	send(t, increment, "", first, laterAttempt).is(200, `"count":1}`)
+	send(t, increment, "", seriesKey(1, time.Now(), 1), laterAttempt).is(200, `"count":2}`)
+	send(t, increment, "", first, laterAttempt).is(200, `"count":2}`)
+}
+
+// Such increments would sort far from the latest ones, so that reads of a busy counter would fetch all.
+func TestAFirstIncrementOfASeriesNeedsTheMembersTime(t *testing.T) {
+	increment := "POST /v1/types/counters/buckets/b/counters/" + fresh()
+	for _, gap := range []time.Duration{-time.Minute, 30 * time.Second} {
+		key := seriesKey(1, time.Now().Add(gap), 0)
+		send(t, increment, "", key, firstAttempt).is(400, "clock", `"field":"request_id"`, `"maybe_applied":false`)
+	}
+	send(t, increment, "", seriesKey(1, time.Now().Add(-time.Minute), 0), laterAttempt).is(200, `"count":1}`)
 }
 
 // insertKeyAt returns the header for an insert without a receipt.
