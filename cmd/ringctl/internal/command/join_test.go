@@ -11,11 +11,11 @@ import (
 func TestJoinTakesAddresses(t *testing.T) {
 	s := start(t)
 	s.cluster.SetMembership(fakecluster.Membership{Change: func(all []*ringdv1.Member) {
-		all[2].GrpcAddress = "node2.test:7600"
-		all[2].GossipAddress = "node2.test:7601"
-		all[2].HttpAddress = "node2.test:7602"
+		all[2].GrpcAddress = "127.0.0.1:7600"
+		all[2].GossipAddress = "127.0.0.1:7601"
+		all[2].HttpAddress = "localhost:7602"
 	}})
-	for i, address := range []string{"node2.test:7600", "node2.test:7601", "node2.test:7602"} {
+	for i, address := range []string{"127.0.0.1:7600", "localhost:7601", "localhost:7602"} {
 		s.ok("join", address)
 		if got := s.cluster.Staged()[i].GetMember(); got != "node2" {
 			t.Errorf("join %s has staged %s", address, got)

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"math"
+	"net"
 	"slices"
 	"time"
 
@@ -51,12 +52,16 @@ the first commit it is not needed: that gives slots to all members.`,
 // that names no member after appearsWithin is returned as it is, for the cluster to refuse.
 func awaitMembers(ctx context.Context, admin ringdv1.AdminClient, args []string) ([]string, error) {
 	end := clock.Now().Add(appearsWithin)
+	forms := make([][]string, len(args))
+	for i, arg := range args {
+		forms[i] = addressForms(ctx, arg)
+	}
 	for {
 		r, err := admin.Members(ctx, &ringdv1.MembersRequest{})
 		if err != nil {
 			return nil, err
 		}
-		names, hasAll := namesOf(r.GetMembers(), args)
+		names, hasAll := namesOf(r.GetMembers(), args, forms)
 		if hasAll || clock.Now().After(end) {
 			return names, nil
 		}
@@ -66,9 +71,23 @@ func awaitMembers(ctx context.Context, admin ringdv1.AdminClient, args []string)
 	}
 }
 
-// namesOf replaces the addresses in args with the names of their members. It reports whether every
-// argument stands for a member.
-func namesOf(members []*ringdv1.Member, args []string) (names []string, hasAll bool) {
+// addressForms returns an address as it is, and with each IP address of its host. It returns nil if arg is no address.
+func addressForms(ctx context.Context, arg string) []string {
+	host, port, err := net.SplitHostPort(arg)
+	if err != nil {
+		return nil
+	}
+	forms := []string{arg}
+	ips, _ := net.DefaultResolver.LookupHost(ctx, host) // a member may advertise a name that only members resolve
+	for _, ip := range ips {
+		forms = append(forms, net.JoinHostPort(ip, port))
+	}
+	return forms
+}
+
+// namesOf replaces the addresses in args with the names of their members, given the addressForms of each.
+// It reports whether every argument stands for a member.
+func namesOf(members []*ringdv1.Member, args []string, forms [][]string) (names []string, hasAll bool) {
 	names = slices.Clone(args)
 	hasAll = true
 	for i, arg := range args {
@@ -76,7 +95,8 @@ func namesOf(members []*ringdv1.Member, args []string) (names []string, hasAll b
 		isAddressed := func(m *ringdv1.Member) bool {
 			// A lost member stays in the list for a while, and its successor may have the same address.
 			addresses := []string{m.GetGrpcAddress(), m.GetHttpAddress(), m.GetGossipAddress()}
-			return arg != "" && m.GetState() != "gone" && slices.Contains(addresses, arg)
+			isGiven := func(address string) bool { return slices.Contains(forms[i], address) }
+			return m.GetState() != "gone" && slices.ContainsFunc(addresses, isGiven)
 		}
 		if at := slices.IndexFunc(members, isAddressed); at >= 0 {
 			names[i] = members[at].GetName()
