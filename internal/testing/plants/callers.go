@@ -84,7 +84,7 @@ var callers = []Plant{
 		Tested:    &Tested{Package: "./handoff", Test: "TestSessionWithTinyPages"},
 	},
 	{
-		Name:    "former-owner-trusts-earlier-incarnation",
+		Name:    "former-owner-trusts-earlier-life",
 		Mistake: "an owner that was once given the data of a former slot counts as having it for good, even if it has lost its data since",
 		Edits: []Edit{{
 			File: "handoff/upkeep/give_back.go",

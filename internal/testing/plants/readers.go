@@ -25,7 +25,7 @@ var readers = []Plant{
 		Tested:    &Tested{Package: "./quorum", Test: "TestWritesKeepTheirPromises"},
 	},
 	{
-		Name:    "keeps-hashes-of-last-clean-stop",
+		Name:    "keeps-sums-of-last-clean-stop",
 		Mistake: "a start leaves the hashes that it loaded on disk; after a crash these stale hashes hide newer writes from the comparison, and the writes then count as deleted",
 		Edits: []Edit{{
 			File: "vnode/internal/tree/checkpoint.go",

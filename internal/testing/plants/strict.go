@@ -119,7 +119,7 @@ var strict = []Plant{
 		Tested:    &Tested{Package: "./vnode", Test: "TestCampaignLeavesOutTheBallotOfTheOffer"},
 	},
 	{
-		Name:    "shared-term-outlasts-a-incarnation",
+		Name:    "shared-term-outlasts-a-life",
 		Mistake: "a vnode goes on with its shared term after it lost a record, and offers a second state with the same ballot",
 		Edits: []Edit{{
 			File: "replica/register/offer.go",

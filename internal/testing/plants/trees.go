@@ -48,7 +48,7 @@ var trees = []Plant{
 		Tested: &Tested{Package: "./handoff", Test: "TestLostRecordIsNoDeletion"},
 	},
 	{
-		Name:    "replayed-hashes-are-trusted",
+		Name:    "replayed-sums-are-trusted",
 		Mistake: "after a crash, a vnode uses hashes from a key log with a gap, and sessions overlook the writes in the gap",
 		Edits: []Edit{{
 			File: "vnode/internal/tree/checkpoint.go",
