@@ -285,7 +285,7 @@ type counter struct {
 
 func increment(x *requestState) error {
 	o := &x.options
-	if err := o.checkIncrementTime(); err != nil {
+	if err := x.checkIncrementTime(); err != nil {
 		return err
 	}
 	write, err := o.writeOptions()

@@ -6,7 +6,6 @@ import (
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/clientseries"
 )
 
@@ -50,12 +49,18 @@ func (o *requestOptions) isRepeated() bool {
 	return isInSeries && !o.isFirstAttempt
 }
 
+// idempotencyHeader returns the request's idempotency key, without the quotes that it may have.
+func (x *requestState) idempotencyHeader() string {
+	return strings.Trim(x.r.Header.Get(paramIdempotencyKey.name), `"`)
+}
+
 // checkIncrementTime refuses the first attempt of an increment of a series, if the client's clock is wrong.
-func (o *requestOptions) checkIncrementTime() error {
-	if !o.isFirstAttempt || len(o.requestID) != len(causal.RequestID{}) {
+func (x *requestState) checkIncrementTime() error {
+	id, ok := clientseries.Parse(x.idempotencyHeader())
+	if !ok || !x.options.isFirstAttempt {
 		return nil
 	}
-	if gap := clock.Wall().Sub(causal.RequestID(o.requestID).Time()).Abs(); gap > incrementClockGapMax {
+	if gap := clock.Wall().Sub(id.Time()).Abs(); gap > incrementClockGapMax {
 		return clockGapError("request_id", gap, incrementClockGapMax)
 	}
 	return nil
@@ -71,7 +76,7 @@ func clockGapError(field string, gap, limit time.Duration) error {
 // that id, so a first attempt is refused unless the id is hard to guess, and has the member's time.
 func (x *requestState) setInsertID() error {
 	o := &x.options
-	id, ok := clientseries.ParseInsert(strings.Trim(x.r.Header.Get(paramIdempotencyKey.name), `"`))
+	id, ok := clientseries.ParseInsert(x.idempotencyHeader())
 	if ok {
 		o.requestID = id[:]
 		o.isSeriesInsert = true
