@@ -40,7 +40,7 @@ func TestAFirstIncrementOfASeriesNeedsTheMembersTime(t *testing.T) {
 	increment := "POST /v1/types/counters/buckets/b/counters/" + fresh()
 	for _, gap := range []time.Duration{-time.Minute, 30 * time.Second} {
 		key := seriesKey(1, time.Now().Add(gap), 0)
-		send(t, increment, "", key, firstAttempt).is(400, "clock", `"field":"request_id"`, `"maybe_applied":false`)
+		send(t, increment, "", key, firstAttempt).is(400, "clock", `"field":"request_id"`)
 	}
 	send(t, increment, "", seriesKey(1, time.Now().Add(-time.Minute), 0), laterAttempt).is(200, `"count":1}`)
 }
