@@ -92,6 +92,11 @@ func (c *cluster) administer(args ...string) (out []byte) {
 func (c *cluster) backUp() (b *backup) {
 	c.t.Helper()
 	c.must(json.Unmarshal(c.administer("backup", "now", "-o", "json"), &b))
+	var status struct {
+		ClusterID string `json:"cluster_id"`
+	}
+	c.must(json.Unmarshal(c.administer("status", "-o", "json"), &status))
+	b.Cluster = status.ClusterID
 	return b
 }
 
