@@ -264,7 +264,9 @@ func (b bank) testLostAnswers(t *testing.T) {
 	in, ctx := b.bucket(t), t.Context()
 	// The next answer is lost if loses is set. Another client then writes the key "a" before any retry.
 	var loses atomic.Bool
-	c := b.dial(t, tampering(nil, func(r *ringdv1.PipelineResponse) {
+	config := client.DefaultConfig()
+	config.AttemptAfter = proctest.Within // a second attempt in flight could have its answer lost in place of the first's
+	config.DialOptions = append(config.DialOptions, tampering(nil, func(r *ringdv1.PipelineResponse) {
 		if loses.Swap(false) {
 			if _, err := in.Put(ctx, "a", []byte("later")); err != nil {
 				t.Error(err)
@@ -272,6 +274,7 @@ func (b bank) testLostAnswers(t *testing.T) {
 			r.Response = &ringdv1.PipelineResponse_Error{Error: &ringdv1.ErrorDetail{Code: int32(codes.DeadlineExceeded), MaybeApplied: true}}
 		}
 	}))
+	c := b.dialConfig(t, config)
 	lose := func(conditions conditions, opts ...client.WriteOption) (client.Committed, error) {
 		defer wantValue(t, in, "a", "later")
 		loses.Store(true)
