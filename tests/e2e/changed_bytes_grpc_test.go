@@ -103,7 +103,7 @@ func (r *receiver) peerSamples() []sample {
 	for _, text := range []string{
 		fmt.Sprintf(`read{key:%q full:true}`, key), fmt.Sprintf(`store{key:%q object:%q}`, key, object),
 		fmt.Sprintf(`forward{key:%q value:"v" meta{key:"a" value:"b"}}`, key), fmt.Sprintf(`fetch{keys:%q}`, key),
-		`list{bucket_type:"default" bucket:"b" limit:10}`, `scan_heads{class:1 limit:10}`, `sums{class:1 ranges:[0,1]}`,
+		`list{bucket_type:"default" bucket:"b" limit:10}`, `scan_heads{class:1 limit:10}`, `hashes{class:1 ranges:[0,1]}`,
 	} {
 		e, epoch := parsed[*peerpb.Envelope](text+` id:1 remaining_us:1000000`), r.state.Ring.Epoch()
 		e.Partition, e.Generation, e.Epoch = uint32(r.state.Partition(k)), epoch.Generation, epoch.Number
