@@ -86,7 +86,7 @@ var causality = []Plant{
 			Old:  "if r.isClean && h.executor.config.Proven && r.startCount+1 == h.executor.config.StartCount {",
 			New:  "if r.actor != 0 {",
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 3134, Violations: []string{"names two writes", counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3135, Violations: []string{"names two writes", counted}},
 	},
 	{
 		Name:    "retry-of-a-write-counts-twice",

@@ -81,7 +81,7 @@ var durability = []Plant{
 			Old:  "	p.forgetSeen()\n}",
 			New:  "}",
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{stale, "which was acknowledged or read", counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3127, Violations: []string{stale, "which was acknowledged or read", counted}},
 	},
 	{
 		Name:    "absent-at-one-owner-is-deleted",

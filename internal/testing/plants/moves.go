@@ -74,7 +74,7 @@ var moves = []Plant{
 			Old:  "return r.Gives && s.fence == r.Move.Number",
 			New:  "return r.Move.Rebuild && s.fence == r.Move.Number",
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 30, Violations: []string{"lost some of what clients were told", stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 38, Violations: []string{"lost some of what clients were told", stale, counted}},
 	},
 	{
 		Name:    "new-owner-serves-unsettled",
