@@ -19,11 +19,11 @@ import (
 // Gossip.Rejoin finds it later.
 const StrangersMax = 64
 
-var _ memberlist.AliveDelegate = delegate{}
+var _ memberlist.AliveDelegate = memberlistDelegate{}
 
 // NotifyAlive implements memberlist.AliveDelegate. Memberlist ignores a node if the result is an
 // error. Without this check, each made-up name would be remembered and dialed forever.
-func (g delegate) NotifyAlive(n *memberlist.Node) error {
+func (g memberlistDelegate) NotifyAlive(n *memberlist.Node) error {
 	id, err := ring.ParseMemberID(n.Name)
 	switch {
 	case err != nil || id.String() != n.Name:

@@ -36,13 +36,13 @@ type Meta struct {
 
 const metaFormat = 1
 
-// delegate receives memberlist's calls for a Gossip.
-type delegate struct{ *Gossip }
+// memberlistDelegate receives memberlist's calls for a Gossip.
+type memberlistDelegate struct{ *Gossip }
 
 var (
-	_ memberlist.Delegate      = delegate{}
-	_ memberlist.EventDelegate = delegate{}
-	_ memberlist.PingDelegate  = delegate{}
+	_ memberlist.Delegate      = memberlistDelegate{}
+	_ memberlist.EventDelegate = memberlistDelegate{}
+	_ memberlist.PingDelegate  = memberlistDelegate{}
 )
 
 // record stores a node's metadata. It reports whether the member's addresses or start count have changed.
@@ -80,7 +80,7 @@ func (g *Gossip) record(n *memberlist.Node) (changed bool) {
 }
 
 // NotifyJoin implements memberlist.EventDelegate.
-func (g delegate) NotifyJoin(n *memberlist.Node) {
+func (g memberlistDelegate) NotifyJoin(n *memberlist.Node) {
 	g.record(n)
 	g.setAlive(n, true)
 }
@@ -102,17 +102,17 @@ func (g *Gossip) setAlive(n *memberlist.Node, isAlive bool) {
 }
 
 // NotifyUpdate implements memberlist.EventDelegate.
-func (g delegate) NotifyUpdate(n *memberlist.Node) {
+func (g memberlistDelegate) NotifyUpdate(n *memberlist.Node) {
 	if g.record(n) {
 		g.changed()
 	}
 }
 
 // NotifyLeave implements memberlist.EventDelegate.
-func (g delegate) NotifyLeave(n *memberlist.Node) { g.setAlive(n, false) }
+func (g memberlistDelegate) NotifyLeave(n *memberlist.Node) { g.setAlive(n, false) }
 
 // NodeMeta implements memberlist.Delegate.
-func (g delegate) NodeMeta(limit int) []byte {
+func (g memberlistDelegate) NodeMeta(limit int) []byte {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	b, err := json.Marshal(g.mu.local)
@@ -133,12 +133,12 @@ func (g delegate) NodeMeta(limit int) []byte {
 
 // AckPayload implements memberlist.PingDelegate. The payload is the time by this member's clock, in Unix
 // milliseconds.
-func (g delegate) AckPayload() []byte {
+func (g memberlistDelegate) AckPayload() []byte {
 	return strconv.AppendInt(nil, clock.Now().UnixMilli(), 10)
 }
 
 // NotifyPingComplete implements memberlist.PingDelegate.
-func (g delegate) NotifyPingComplete(other *memberlist.Node, rtt time.Duration, payload []byte) {
+func (g memberlistDelegate) NotifyPingComplete(other *memberlist.Node, rtt time.Duration, payload []byte) {
 	if millis, err := strconv.ParseInt(string(payload), 10, 64); err == nil && other.Name != g.self.String() {
 		g.clocks.Note(other.Name, time.UnixMilli(millis).Add(rtt/2), clock.Now())
 	}
@@ -146,13 +146,13 @@ func (g delegate) NotifyPingComplete(other *memberlist.Node, rtt time.Duration, 
 
 // NotifyMsg implements memberlist.Delegate. It does nothing, because ringd sends no user messages
 // or user state through memberlist.
-func (g delegate) NotifyMsg([]byte) {}
+func (g memberlistDelegate) NotifyMsg([]byte) {}
 
 // GetBroadcasts implements memberlist.Delegate.
-func (g delegate) GetBroadcasts(int, int) [][]byte { return nil }
+func (g memberlistDelegate) GetBroadcasts(int, int) [][]byte { return nil }
 
 // LocalState implements memberlist.Delegate.
-func (g delegate) LocalState(bool) []byte { return nil }
+func (g memberlistDelegate) LocalState(bool) []byte { return nil }
 
 // MergeRemoteState implements memberlist.Delegate.
-func (g delegate) MergeRemoteState([]byte, bool) {}
+func (g memberlistDelegate) MergeRemoteState([]byte, bool) {}

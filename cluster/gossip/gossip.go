@@ -157,10 +157,10 @@ func Start(c Config) (*Gossip, error) {
 	}
 	// Any positive value lets a dead member rejoin from a new address; this one does so immediately.
 	m.DeadNodeReclaimTime = time.Nanosecond
-	m.Delegate = delegate{g}
-	m.Events = delegate{g}
-	m.Ping = delegate{g}
-	m.Alive = delegate{g}
+	m.Delegate = memberlistDelegate{g}
+	m.Events = memberlistDelegate{g}
+	m.Ping = memberlistDelegate{g}
+	m.Alive = memberlistDelegate{g}
 	m.Logger = liblog.ForMemberlist(c.Log)
 	if c.Tune != nil {
 		c.Tune(m)

@@ -181,7 +181,7 @@ func TestMetaFits(t *testing.T) {
 	long := strings.Repeat("a", state.MemberAddressBytesMax)
 	g := &Gossip{log: slog.New(slog.DiscardHandler)}
 	g.mu.local = Meta{Format: metaFormat, GRPC: long, HTTP: long, Starts: 1<<64 - 1}
-	if (delegate{g}).NodeMeta(memberlist.MetaMaxSize) == nil {
+	if (memberlistDelegate{g}).NodeMeta(memberlist.MetaMaxSize) == nil {
 		t.Error("it does not fit")
 	}
 }
@@ -213,7 +213,7 @@ func TestGossipConnections(t *testing.T) {
 func TestStrangersAreBounded(t *testing.T) {
 	g := newGossiper(t, memberID(255), "c", nil, nil)
 	for i := range byte(StrangersMax + 2) {
-		err := delegate{g.Gossip}.NotifyAlive(&memberlist.Node{Name: memberID(i + 1).String(), Addr: net.IPv6loopback})
+		err := memberlistDelegate{g.Gossip}.NotifyAlive(&memberlist.Node{Name: memberID(i + 1).String(), Addr: net.IPv6loopback})
 		wantEqual(t, "admitted", err == nil, i < StrangersMax)
 	}
 }
@@ -221,7 +221,7 @@ func TestStrangersAreBounded(t *testing.T) {
 // TestClockOfAPeer checks that a peer's time is corrected by half the round trip, and that other pings are ignored.
 func TestClockOfAPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := delegate{&Gossip{self: memberID(1)}}
+		g := memberlistDelegate{&Gossip{self: memberID(1)}}
 		payload := g.AckPayload()
 		clock.Sleep(t.Context(), time.Minute)
 		g.NotifyPingComplete(gossipNode(1, Meta{}), 0, payload)
@@ -242,7 +242,7 @@ func TestUnseenAddresses(t *testing.T) {
 	g := newGossiper(t, memberID(9), "c", nil, nil)
 	live, dead := gossipNode(1, Meta{Format: metaFormat}), gossipNode(2, Meta{Format: metaFormat})
 	live.Port = 1
-	d := delegate{g.Gossip}
+	d := memberlistDelegate{g.Gossip}
 	d.NotifyJoin(live)
 	d.NotifyJoin(dead)
 	d.NotifyLeave(dead)

@@ -51,7 +51,7 @@ func routesOfGroup(idSuffix, path string) []route {
 			params:    []*param{paramReader, paramReaderTTL},
 			body:      bodySpec{handledBatch{}, positionLimit},
 			serve:     renewReader,
-			responses: []responseSpec{{status: http.StatusOK, doc: "The outcome. The batch is not confirmed.", content: renewal{}}},
+			responses: []responseSpec{{status: http.StatusOK, doc: "The outcome. The batch is not confirmed.", content: readerRenewal{}}},
 		},
 		{
 			id:      "leaveGroup" + idSuffix,
@@ -126,7 +126,7 @@ type changeBatch struct {
 	Lapsed   bool        `json:"lapsed,omitempty" doc:"Whether the poll token has not counted, so that its batch comes again: the reader was too slow, or another one has its name."`
 }
 
-type renewal struct {
+type readerRenewal struct {
 	Renewed bool `json:"renewed" doc:"False if the reader has lost its partitions, has left, or has polled again."`
 }
 
@@ -208,7 +208,7 @@ func renewReader(x *requestState) error {
 	if err != nil {
 		return err
 	}
-	return x.sendJSON(http.StatusOK, renewal{got.Renewed})
+	return x.sendJSON(http.StatusOK, readerRenewal{got.Renewed})
 }
 
 func leaveGroup(x *requestState) error {
