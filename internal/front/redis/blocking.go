@@ -59,8 +59,8 @@ type blockedCommand struct {
 // finishes.
 func (c *conn) block(wait command.BlockingRequest, args []string, touched keyAccess) {
 	c.flushBatch()
-	if refusal, ok := c.batch.refusalFor(touched); ok {
-		c.reply(refusal)
+	if c.batch.isBroken() {
+		c.reply(c.batch.refusal)
 		return
 	}
 	b := blockedCommand{conn: c, args: args, touched: touched, deadline: c.server.deadlineAfter(wait.Timeout)}
@@ -145,7 +145,7 @@ func (b *blockedCommand) endsBy(t time.Time) bool {
 // that it never takes an element for a client that has hung up.
 func (b *blockedCommand) runWithRetries(commands ...[]string) ([]resp.Reply, error) {
 	for began, hasDrained := clock.Now(), false; ; {
-		one := b.newCall(b.touched)
+		one := b.newCall(b.touched.writes)
 		one.Commands = commands
 		one.isRetry = hasDrained
 		var ended error
@@ -156,9 +156,9 @@ func (b *blockedCommand) runWithRetries(commands ...[]string) ([]resp.Reply, err
 			}
 			return ended != nil // also give up if the buffer is full, because a hang-up would go unnoticed
 		}
-		b.try([]*sessionCall{one})
+		b.try(one)
 		if one.err == nil {
-			return one.take(0, len(commands)), nil
+			return one.take(len(commands)), nil
 		} else if ended != nil {
 			return nil, ended
 		}

@@ -1,8 +1,12 @@
 package redis
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/ringd/ringd/internal/feature/redis/command"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/replica"
 )
@@ -22,27 +26,52 @@ func TestWhichCommandsOfAFailedCallAreRepeatedAlone(t *testing.T) {
 		"an unknown outcome":                  {mayBeApplied, false, false},
 		"an unknown outcome of joined transactions": {mayBeApplied, true, false},
 	} {
-		call := &sessionCall{RedisCall: request.RedisCall{Commands: commands, IsJoined: c.isJoined}, err: c.err}
-		if got := (replySlot{commands: commands[1:], call: call}).maySucceedAlone(); got != c.want {
+		call := &sessionCall{RedisCall: request.RedisCall{Commands: commands, IsDivisible: true, IsJoined: c.isJoined}, err: c.err}
+		if got := call.maySucceedAlone(); got != c.want {
 			t.Errorf("after %s, the deletion is repeated: got %v, want %v", name, got, c.want)
 		}
 	}
 }
 
-func TestOnlyTransactionsThatFollowAnotherAreJoined(t *testing.T) {
-	enter := func(c *conn, keysets ...string) bool {
-		c.enter(replySlot{commands: [][]string{{"del"}}}, keyAccess{keysets: keysets, writes: true})
-		return c.batch.calls[0].IsJoined
+func TestWhichCommandsShareACall(t *testing.T) {
+	// numbered returns format n times, filled with the numbers below n.
+	numbered := func(format string, n int) (lines string) {
+		for i := range n {
+			lines += fmt.Sprintf(format+";", i)
+		}
+		return lines
 	}
-	var acrossKeysets, inOneKeyset conn
-	if enter(&acrossKeysets, "a", "b") {
-		t.Error("a lone transaction counts as joined")
-	}
-	if !enter(&acrossKeysets, "b", "c") {
-		t.Error("two transactions don't count as joined")
-	}
-	enter(&inOneKeyset, "a")
-	if enter(&inOneKeyset, "a") {
-		t.Error("commands on one keyset count as joined")
+	for name, c := range map[string]struct {
+		db    int
+		lines string
+		want  []int // the requests of each call
+	}{
+		"a few writes":               {0, "set a 1; set b 1; set a 2", []int{1, 1, 1}},
+		"one keyset":                 {0, "get a; set a 1; get {a}b; set b 1", []int{3, 1}},
+		"a database with one tag":    {16, "set a 1; get b; mset c 1 d 1", []int{3}},
+		"transactions on one keyset": {0, "del a b; del b c; del d e; del e", []int{2, 1, 1}},
+		"many such transactions":     {0, numbered("del a b%d", 40), []int{32, 8}},
+		"many writes":                {0, numbered("set k%d 1", 16) + "get a; set b 1", []int{16, 1, 1}},
+		"writes with their reads":    {0, numbered("incr k%d; get k%[1]d", 16), []int{32}},
+		"reads":                      {0, numbered("get k%d", 4) + "set a 1; get b; get c", []int{4, 1, 1, 1}},
+		"too many keysets":           {0, numbered("del a%d b%[1]d", 66), []int{64, 1, 1}},
+		"a command without keys":     {0, numbered("set k%d 1", 16) + "flushdb", []int{16, 1}},
+	} {
+		var b pipelineBatch
+		for line := range strings.SplitSeq(strings.TrimSuffix(c.lines, ";"), ";") {
+			args := strings.Fields(line)
+			s := replySlot{commands: [][]string{args}}
+			s.touched.add(c.db, command.Named(args[0]), args)
+			b.addRequest(s)
+		}
+		var got []int
+		for left := b.chains; len(left) > 0; {
+			count := joinCount(left)
+			got = append(got, left[count-1].end-left[0].first)
+			left = left[count:]
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: got calls of %v requests, want %v", name, got, c.want)
+		}
 	}
 }

@@ -18,6 +18,8 @@ const (
 	// gatherWithin is how long to wait for the rest of a partly received command before executing the
 	// commands already read.
 	gatherWithin = time.Millisecond
+	// tailWithin is how long the rest of a broken pipeline may take to arrive.
+	tailWithin = 20 * time.Millisecond
 )
 
 // preLoginLimits bound a command before the first login. They are large enough for HELLO with all
@@ -127,9 +129,14 @@ func (in *commandReader) Read(p []byte) (int, error) {
 		}
 	}
 	c.flushBatch()
+	if c.batch.isBroken() && !in.reader.IsInCommand() {
+		if n, err := in.readTail(p); !errors.Is(err, os.ErrDeadlineExceeded) {
+			return n, err
+		}
+		c.endPipeline()
+	}
 	c.out.flush()
 	if !in.reader.IsInCommand() {
-		c.batch.endPipeline()
 		return in.readUntil(p, time.Time{})
 	}
 	began := clock.Now()
@@ -142,10 +149,20 @@ func (in *commandReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// readTail reads more of a broken pipeline, and times out at its end.
+func (in *commandReader) readTail(p []byte) (int, error) {
+	c := in.conn
+	n, err := in.readUntil(p, c.batch.brokenAt.Add(tailWithin))
+	if errors.Is(err, os.ErrDeadlineExceeded) && isReadable(c.raw) { // a read fails after its deadline even if bytes wait
+		return in.readUntil(p, clock.Now().Add(stallWithin))
+	}
+	return n, err
+}
+
 // gainsByGathering reports whether further commands would share work with those already read: a batch, or
 // the wait for published messages and the write of their replies.
 func (in *commandReader) gainsByGathering() bool {
-	return len(in.conn.batch.calls) > 0 || in.conn.out.awaitsMessages()
+	return len(in.conn.batch.slots) > 0 || in.conn.out.awaitsMessages()
 }
 
 func (in *commandReader) readUntil(p []byte, deadline time.Time) (int, error) {

@@ -164,6 +164,7 @@ func (c *conn) end() {
 func (c *conn) close() {
 	c.isEnding.Store(true)
 	c.flushBatch()
+	c.endPipeline()
 	c.closeSubscriptions()
 	c.endTransaction()
 	c.share.release(c.in.keep() + len(c.in.ahead))

@@ -100,7 +100,7 @@ func (c *conn) dispatch(args []string) {
 		if wait, waits := row.Wait(c.profile.db, args); waits {
 			c.block(wait, args, touched)
 		} else {
-			c.enter(replySlot{commands: [][]string{args}, bytes: c.in.keep()}, touched)
+			c.enter(replySlot{commands: [][]string{args}, touched: touched, bytes: c.in.keep()})
 		}
 	}
 }

@@ -44,6 +44,8 @@ type outbox struct {
 		version   resp.Version
 		chunks    []*replyChunk
 		isWriting bool
+		// held is how many of the newest chunks the writer leaves unwritten: 0 or 1.
+		held int
 	}
 }
 
@@ -88,6 +90,20 @@ func (o *outbox) awaitsMessages() bool {
 	return n > 0 && !o.mu.chunks[n-1].published.IsEmpty()
 }
 
+// holdNewest keeps the newest chunk of replies from the client, also in flush and drain, until
+// releaseNewest is called.
+func (o *outbox) holdNewest() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.mu.held = 1
+}
+
+func (o *outbox) releaseNewest() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.mu.held = 0
+}
+
 // flush starts writing the replies. It does not block.
 func (o *outbox) flush() {
 	o.mu.Lock()
@@ -96,7 +112,7 @@ func (o *outbox) flush() {
 }
 
 func (o *outbox) flushLocked() {
-	if !o.mu.isWriting && len(o.mu.chunks) > 0 {
+	if !o.mu.isWriting && len(o.mu.chunks) > o.mu.held {
 		o.mu.isWriting = true
 		o.writers.Do(o)
 	}
@@ -136,7 +152,7 @@ func (o *outbox) write() {
 func (o *outbox) next() *replyChunk {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if len(o.mu.chunks) == 0 {
+	if len(o.mu.chunks) <= o.mu.held {
 		o.mu.isWriting = false
 		o.written.Broadcast()
 		return nil

@@ -53,6 +53,9 @@ func (c *conn) onlyListens() bool {
 }
 
 func (f subscriptionKind) publish(c *conn, args []string) resp.Reply {
+	if c.batch.isBroken() {
+		return c.batch.refusal
+	}
 	if args[1] == "" {
 		return resp.Integer(0) // ringd allows no empty channel name, so there are no subscribers
 	}

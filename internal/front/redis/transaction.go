@@ -103,7 +103,7 @@ func (c *conn) exec([]string) {
 	case t.hasLostWatch:
 		c.reply(resp.NullArray())
 	case len(t.stored) > 0 && len(t.own) == 0 && len(t.watches) == 0 && !t.touched.isUnbounded:
-		c.enter(replySlot{commands: t.stored, isExec: true, bytes: t.bytes}, t.touched)
+		c.enter(replySlot{commands: t.stored, isExec: true, touched: t.touched, bytes: t.bytes})
 		t.bytes = 0
 	default:
 		c.flushBatch()
@@ -115,10 +115,10 @@ func (c *conn) exec([]string) {
 // execAlone executes a transaction that can't be batched with other pipelined commands, because it
 // watches keys or may change the connection's state.
 func (c *conn) execAlone(t *transaction) resp.Reply {
-	if refusal, ok := c.batch.refusalFor(t.touched); ok {
-		return refusal
+	if c.batch.isBroken() {
+		return c.batch.refusal
 	}
-	one := c.newCall(t.touched)
+	one := c.newCall(t.touched.writes)
 	one.Commands = t.stored
 	one.Watches = t.watches
 	if len(t.stored)+len(t.watches) > 0 {
@@ -127,7 +127,7 @@ func (c *conn) execAlone(t *transaction) resp.Reply {
 	if one.err != nil {
 		return c.failure(one.err)
 	}
-	stored := one.take(0, len(one.Replies))
+	stored := one.take(len(one.Replies))
 	if one.IsAborted {
 		return resp.NullArray()
 	}
@@ -172,17 +172,20 @@ func (c *conn) watch(args []string) {
 
 // addWatches executes a WATCH command, and returns its reply.
 func (c *conn) addWatches(args []string) resp.Reply {
+	if c.batch.isBroken() {
+		return c.batch.refusal
+	}
 	if !c.keepForExec(len(args) * watchOverhead) {
 		return request.RedisFailure(errBuffersFull)
 	}
-	one := c.newCall(keyAccess{writes: true})
+	one := c.newCall(true)
 	one.Commands = [][]string{args}
 	c.run(one)
 	if one.err != nil {
 		return c.failure(one.err)
 	}
 	c.transaction.watches = append(c.transaction.watches, one.Watches...)
-	return one.take(0, 1)[0]
+	return one.take(1)[0]
 }
 
 func (c *conn) unwatch([]string) resp.Reply {

@@ -64,7 +64,6 @@ type Flags uint8
 // The command flags.
 const (
 	Write           Flags = 1 << iota // the command may modify keys
-	Ordered                           // other clients react to it (LPUSH, PUBLISH), so it must not overtake earlier writes
 	Scripted                          // the command runs a script
 	BeforeLogin                       // the command is allowed before authentication
 	WhileSubscribed                   // the command is allowed on a RESP2 connection that has subscriptions

@@ -31,9 +31,12 @@ type Call struct {
 	// IsDivisible is set if the commands are several requests of a pipeline, which the caller can repeat
 	// singly if the call fails.
 	IsDivisible bool
-	// IsJoined is set if these requests are transactions across keysets. The call then gets little time,
+	// IsJoined is set if these requests use several keysets. The call then gets little time,
 	// because it holds its locks throughout, and may wait for a key that only one of them needs.
 	IsJoined bool
+	// GivesWay is set if the requests are joined only to save time. The call is then aborted where it would
+	// have to wait for other transactions, or to take locks for reads.
+	GivesWay bool
 	// Hold, if not nil, lets a backup pause new transactions. A call that turns out to write keys with
 	// different hash tags waits at this gate for at most HeldFor.
 	Hold    *hold.Gate

@@ -367,6 +367,50 @@ func TestAJoinedPipelineWaitsOnlyBrieflyForALockedKey(t *testing.T) {
 	})
 }
 
+func (c *cluster) clientThatGivesWay(lines string) *requester {
+	one := c.client(lines)
+	one.call.IsJoined = true
+	one.call.GivesWay = true
+	return one
+}
+
+func TestACallThatGivesWayWaitsForNoTransaction(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.expect("mset a 0 b 0", "OK")
+		c.holdLock("z", time.Minute)
+		clients := []*requester{c.clientThatGivesWay(countBoth), c.clientThatGivesWay("incr b; incr z")}
+		run := c.queueUp(clients...)
+		time.Sleep(jointWaitMax)
+		run()
+		c.expectReplies(clients, 0, "aborted", "aborted")
+		c.equal("its time", max(clients[0].took, clients[1].took) < jointWaitMax/10, true)
+		c.expect("mget a b", "0 0")
+	})
+}
+
+func TestOnlyAFewCallsThatGiveWayRunAtOnce(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.setFault(slowAt(beforeWrite, 10*time.Millisecond))
+		var clients []*requester
+		for i := range givingWayMax + 1 {
+			clients = append(clients, c.clientThatGivesWay(fmt.Sprintf("incr x%d; incr y%[1]d", i)))
+		}
+		c.queueUp(clients...)()
+		c.expectReplies(clients, 0, append(slices.Repeat([]string{"1 1"}, givingWayMax), "aborted")...)
+	})
+}
+
+func TestReadsThatGiveWayTakeNoLocks(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		reader := c.clientThatGivesWay("get a; get b")
+		c.expect("mset a 1 b 1", "OK")
+		time.Sleep(time.Second)
+		c.equal("a snapshot", c.carryOut(gateway, reader.call), "1 1")
+		reader = c.clientThatGivesWay("get a; eval_ro return(redis.call('get','c')) 1 b")
+		c.equal("a read beyond the snapshot", c.carryOut(gateway, reader.call), "aborted")
+	})
+}
+
 // The calls reach their deadlines at every point of a joint transaction, and of what follows if it fails.
 func TestNoOutcomeIsUnknownWhileAllMembersAnswer(t *testing.T) {
 	const writeTakes = 40 * time.Millisecond

@@ -15,6 +15,10 @@ import (
 // within keyset.CallBytesMax.
 const sharingBytesMax = keyset.CallBytesMax / queue.BatchRequestsMax
 
+// givingWayMax is how many transactions with Call.GivesWay run at a member at once. Many connections share
+// their syncs even if each sends one write at a time, so further transactions would only cost more.
+const givingWayMax = 4
+
 // A callPlace is a call's place in the member's queue of transactions.
 type callPlace = queue.Request[command.Key, *queuedCall]
 
@@ -33,7 +37,28 @@ type queuedCall struct {
 }
 
 // transact executes the call in a locking transaction, which works for all commands.
-func (p *activeCall) transact() (keyset.Result, error) { return p.transactOn(p.call.plan.keys) }
+func (p *activeCall) transact() (keyset.Result, error) {
+	if p.call.GivesWay {
+		return p.transactIfFree()
+	}
+	return p.transactOn(p.call.plan.keys)
+}
+
+// transactIfFree is transact for a call that gives way. If such calls queued for a hot key, it would be
+// locked all the time, and single commands would starve.
+func (p *activeCall) transactIfFree() (keyset.Result, error) {
+	s, keys := p.store, p.call.plan.keys
+	running := s.givingWay.Add(1)
+	defer s.givingWay.Add(-1)
+	if !p.call.MayWrite() || running > givingWayMax || s.keyQueues.InUse(keys) > 0 {
+		return keyset.Result{Outcome: keyset.Aborted}, nil
+	}
+	result, err := p.transactOn(keys)
+	if errors.Is(err, txn.ErrBusy) && !txn.MayBeApplied(err) {
+		return keyset.Result{Outcome: keyset.Aborted}, nil
+	}
+	return result, err
+}
 
 // transactOn is like transact, but begins by locking the given keys.
 func (p *activeCall) transactOn(keys []command.Key) (keyset.Result, error) {

@@ -24,6 +24,9 @@ func (p *activeCall) fromSnapshot() (keyset.Result, error) {
 	if err != nil {
 		return keyset.Result{}, err
 	}
+	if p.call.IsJoined { // a keyset that does not answer must leave time for the reads of the others
+		p.deadline = earlier(p.deadline, p.began.Add(jointWaitMax))
+	}
 	memory := newReservation(p.store.callsMemory)
 	keysets, err := p.snap(slices.Collect(maps.Keys(byKeyset(p.call.plan.keys))), world.Earliest, &memory)
 	world.IsTimeUp = timeLimit(tryFor) // restart the time limit, to exclude the reads

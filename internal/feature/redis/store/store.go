@@ -107,6 +107,8 @@ type Store struct {
 	keyQueues   turns.Queues[command.Key, *queuedCall]
 	ledgerReads ledgerReads
 	keyCounter  keyCounter
+	// givingWay counts the calls in transactIfFree.
+	givingWay atomic.Int64
 
 	contention   contentionDetector
 	largeCommits firstSeenTimes

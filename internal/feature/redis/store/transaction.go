@@ -123,6 +123,9 @@ func (t *transaction) servesSeveral() bool { return t.joint != nil || t.call.IsJ
 
 // Pause implements txn.Host. It also records that the transaction met contention.
 func (t *transaction) Pause(d time.Duration) bool {
+	if isLocking := t.writes == nil; isLocking && t.joint == nil && t.call.GivesWay {
+		return false
+	}
 	t.hasWaited = true
 	if t.servesSeveral() { // no grace period: it would use up the time of calls that don't need the locked key
 		return !t.isGivenUp() && t.pause(d, t.until)
