@@ -28,10 +28,7 @@ type Batcher[T any] struct {
 		sync.Mutex
 		held     []T
 		inFlight int
-		// client is the sender of all requests since the member was last idle, or nil if there were several
-		// senders.
-		client any
-		timer  *time.Timer // runs while requests are held
+		timer    *time.Timer // runs while requests are held
 	}
 }
 
@@ -41,16 +38,8 @@ func New[T any](begin func([]T)) *Batcher[T] { return &Batcher[T]{begin: begin} 
 
 // Add starts request, either immediately or as part of a later batch. The caller must call Done
 // when the request has finished.
-//
-// If all requests in flight come from one client, they are never delayed. The client argument must
-// be comparable, or nil if the client is unknown.
-func (w *Batcher[T]) Add(request T, client any) {
+func (w *Batcher[T]) Add(request T) {
 	w.mu.Lock()
-	if w.mu.inFlight == 0 {
-		w.mu.client = client
-	} else if w.mu.client != client {
-		w.mu.client = nil
-	}
 	w.mu.held = append(w.mu.held, request)
 	isDue := w.isDueLocked()
 	switch {
@@ -74,7 +63,7 @@ func (w *Batcher[T]) Done(n int) {
 }
 
 func (w *Batcher[T]) isDueLocked() bool {
-	return w.mu.inFlight < inFlightMin || w.mu.client != nil || len(w.mu.held) >= min(w.mu.inFlight/share, SizeMax)
+	return w.mu.inFlight < inFlightMin || len(w.mu.held) >= min(w.mu.inFlight/share, SizeMax)
 }
 
 // unlock releases w.mu. If isDue is true, it then starts the delayed requests.

@@ -11,9 +11,9 @@ func TestWhoWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sizes := make(chan int, 1000)
 		w := New(func(wave []int) { sizes <- len(wave) })
-		add := func(n int, client any) {
+		add := func(n int) {
 			for i := range n {
-				w.Add(i, client)
+				w.Add(i)
 			}
 		}
 		expect := func(what string, want ...int) {
@@ -29,22 +29,20 @@ func TestWhoWaits(t *testing.T) {
 		}
 		ones := func(n int) []int { return slices.Repeat([]int{1}, n) }
 
-		add(inFlightMin, nil)
+		add(inFlightMin)
 		expect("few requests", ones(inFlightMin)...)
-		add(inFlightMin/share+2, nil)
+		add(inFlightMin/share + 2)
 		expect("a crowd", inFlightMin/share)
 		time.Sleep(Within)
 		expect("those that are left over", 2)
-		add(1, nil)
+		add(1)
 		expect("one more")
 		w.Done(inFlightMin + inFlightMin/share + 2)
 		expect("after the others have ended", 1)
 		w.Done(1)
 
-		add(3*SizeMax, "a")
-		expect("a lone client", ones(3*SizeMax)...)
-		add(1, "b")
-		add(SizeMax-1, "a")
-		expect("two clients", SizeMax)
+		w.mu.inFlight = 3 * SizeMax
+		add(SizeMax)
+		expect("a large crowd", SizeMax)
 	})
 }

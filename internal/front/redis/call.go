@@ -42,7 +42,7 @@ type sessionCall struct {
 
 func (c *conn) newCall(writes bool) *sessionCall {
 	return &sessionCall{
-		RedisCall: request.RedisCall{DB: c.profile.db, Connection: c, HasHungUp: c.hasHungUp},
+		RedisCall: request.RedisCall{DB: c.profile.db, HasHungUp: c.hasHungUp},
 		conn:      c,
 		writes:    writes,
 	}

@@ -103,7 +103,7 @@ const hedgeBurst = 100
 // strict key waits briefly, so that it can be batched with others.
 func (c *Coordinator) BeginGet(ctx context.Context, g replica.Get, done func(quorum.Result, error)) {
 	if r, ok := newStrictRead(ctx, c.node.State(), &g, done); ok {
-		c.readWaves.Add(r, nil)
+		c.readWaves.Add(r)
 		return
 	}
 	c.beginUnbatchedGet(ctx, g, done)

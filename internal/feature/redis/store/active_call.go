@@ -58,9 +58,9 @@ func (s *Store) Begin(ctx context.Context, c *Call, caller Caller, ended func(er
 		p.finishAsync(p.carryOut)
 	case c.plan.writes():
 		p.pendingStep.done = p.afterFirstTry
-		s.outgoing.addInWave(p.id, &p.pendingStep, c.Connection)
+		s.outgoing.addInWave(p.id, &p.pendingStep)
 	default:
-		s.reads.addInWave(p.id, p, c.Connection)
+		s.reads.addInWave(p.id, p)
 	}
 }
 

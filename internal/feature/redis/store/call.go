@@ -19,9 +19,6 @@ type Call struct {
 	// Watches lists the keys under WATCH. If any of them has changed, the call is aborted. A call that
 	// consists of a single WATCH command appends to this list instead.
 	Watches []keyset.WatchedKey
-	// Connection is a pointer that identifies the client's connection, or nil. Calls are delayed for
-	// batching only if they come from several connections.
-	Connection any
 	// IsAbandoned may be nil. It is called after each wait for a lock and before a transaction's
 	// commit, by one goroutine at a time. If it reports true, the call fails without effect.
 	IsAbandoned func() bool

@@ -47,11 +47,10 @@ func (qs *keysetQueues[T]) add(id keyset.ID, item T) {
 }
 
 // addInWave is like add, but if the keyset has no worker yet, it delays starting one briefly, so
-// that the workers of several keysets start together (a wave). The client argument identifies the
-// caller's connection: see waves.Batcher.Add.
-func (qs *keysetQueues[T]) addInWave(id keyset.ID, item T, client any) {
+// that the workers of several keysets start together (a wave).
+func (qs *keysetQueues[T]) addInWave(id keyset.ID, item T) {
 	if qs.join(id, item) {
-		qs.waves.Add(id, client)
+		qs.waves.Add(id)
 	}
 }
 

@@ -27,12 +27,11 @@ func TestARunnerGivesUpOnADiskThatHangs(t *testing.T) {
 }
 
 // slowest begins a call for each of many keys, and returns how long the slowest takes.
-func (c *cluster) slowest(command string, connectionOf func(i int) any) time.Duration {
+func (c *cluster) slowest(command string) time.Duration {
 	var running sync.WaitGroup
 	began := time.Now()
 	for i := range 100 {
 		call := callOf(fmt.Sprint(command, " k", i))
-		call.Connection = connectionOf(i)
 		running.Add(1)
 		c.members[0].store.Begin(c.Context(), call, c, func(error) { running.Done() })
 	}
@@ -40,16 +39,14 @@ func (c *cluster) slowest(command string, connectionOf func(i int) any) time.Dur
 	return time.Since(began)
 }
 
-func TestOnlyCallsOfSeveralConnectionsWaitForEachOther(t *testing.T) {
+func TestManyCallsWaitBrieflyForEachOther(t *testing.T) {
 	for _, command := range []string{"incr", "get"} {
 		inCluster(t, func(c *cluster) {
 			began := time.Now()
 			c.do(0, command+" k")
 			lone := time.Since(began)
 			time.Sleep(time.Second)
-			c.equal("the time of a pipeline", c.slowest(command, func(int) any { return c }), lone)
-			time.Sleep(time.Second)
-			crowd := c.slowest(command, func(int) any { return new(int) })
+			crowd := c.slowest(command)
 			c.equal("a crowd waits, but not for long", crowd > lone && crowd <= lone+waves.Within, true)
 		})
 	}
