@@ -2,7 +2,6 @@ package quorum
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
@@ -62,7 +61,7 @@ func mergeLatest(r int, merge pageMerge) pageMerge {
 func cutOf(answers []replica.Message) (cut string, isComplete bool) {
 	for _, m := range answers {
 		a := m.(replica.PartsAnswer)
-		first := slices.IndexFunc(a.Names, isIncrement)
+		first := slices.IndexFunc(a.Names, crdt.IsIncrement)
 		switch {
 		case !a.Done:
 			return "", false
@@ -74,12 +73,6 @@ func cutOf(answers []replica.Message) (cut string, isComplete bool) {
 		}
 	}
 	return cut, true
-}
-
-// isIncrement reports whether a part of a counter is the record of an exactly-once increment.
-func isIncrement(name string) bool {
-	_, part, _ := crdt.CutObject(name) // the part of a malformed name is empty
-	return part != sumSuffix && strings.HasPrefix(part, string(crdt.RecordPrefix))
 }
 
 // olderRecords is what an owner has before the cut.

@@ -37,7 +37,7 @@ func (f *foldedIncrements) explainsDispute(name string, all []causal.Known) bool
 		return false
 	}
 	counter, part, err := crdt.CutObject(name)
-	if err != nil || !isIncrement(name) {
+	if err != nil || !crdt.IsIncrement(name) {
 		return false
 	}
 	if sumName := crdt.Folded().Name(counter); f.sum.Name != sumName {

@@ -108,11 +108,18 @@ func (p Part) Name(object string) string { return string(p.Append(AppendObject(n
 // CutObject splits the name of a part into the name of its object and the name within the object.
 // The error is ErrPart.
 func CutObject(name string) (object, part string, err error) {
-	o, rest, err := sortkey.Cut([]byte(name))
+	object, part, err = sortkey.CutString(name)
 	if err != nil {
 		return "", "", ErrPart
 	}
-	return string(o), string(rest), nil
+	return object, part, nil
+}
+
+// IsIncrement reports whether name, which includes the object, is that of the [Record] of an
+// exactly-once increment.
+func IsIncrement(name string) bool {
+	_, part, _ := CutObject(name) // the part of a malformed name is empty
+	return len(part) == len(foldedName) && part[0] == markRecord && part != foldedName
 }
 
 // ParsePart parses a name that Append wrote. The error is ErrPart.

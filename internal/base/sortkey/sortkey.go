@@ -5,6 +5,7 @@ package sortkey
 import (
 	"bytes"
 	"errors"
+	"strings"
 )
 
 // ErrPart says that bytes do not begin with a complete part.
@@ -59,4 +60,14 @@ func Cut(src []byte) (part, rest []byte, err error) {
 		}
 		src = src[i+2:]
 	}
+}
+
+// CutString is like Cut, for a string.
+func CutString(src string) (part, rest string, err error) {
+	i := strings.IndexByte(src, escape)
+	if i >= 0 && i+1 < len(src) && src[i+1] == partEnd {
+		return src[:i], src[i+2:], nil // nothing escaped: no copy
+	}
+	unescaped, after, err := Cut([]byte(src))
+	return string(unescaped), string(after), err
 }

@@ -50,10 +50,15 @@ func TestPartsSortAndComeApart(t *testing.T) {
 
 func FuzzCut(f *testing.F) {
 	f.Add([]byte{0, 0xff, 0, 1, 'a'})
+	f.Add([]byte{'a', 0, 1, 'b'})
+	f.Add([]byte{'a', 0})
 	f.Fuzz(func(t *testing.T, src []byte) {
 		part, rest, err := sortkey.Cut(src)
 		if err == nil && !bytes.Equal(append(sortkey.Append(nil, part), rest...), src) {
 			t.Fatalf("%q is not %q and %q", src, part, rest)
+		}
+		if p, r, e := sortkey.CutString(string(src)); p != string(part) || r != string(rest) || (e == nil) != (err == nil) {
+			t.Fatalf("CutString(%q) returns %q, %q, %v, and Cut %q, %q, %v", src, p, r, e, part, rest, err)
 		}
 	})
 }

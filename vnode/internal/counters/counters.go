@@ -2,6 +2,7 @@ package counters
 
 import (
 	"math/big"
+	"strings"
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
@@ -48,8 +49,11 @@ func (cs *Counters) Forget() { cs.summaries = nil }
 
 // Of returns the key prefix that k shares with all other records of the same counter.
 func Of(k replica.Key) replica.Key {
-	object, _, _ := crdt.CutObject(k.Key)
-	k.Key = string(crdt.AppendObject(nil, object))
+	_, part, err := crdt.CutObject(k.Key)
+	if err != nil {
+		k.Key = crdt.Part{}.Name("") // a malformed name must not be the prefix of other counters
+	}
+	k.Key = strings.TrimSuffix(k.Key, part)
 	return k
 }
 
@@ -85,7 +89,7 @@ func (c incrementSummary) with(name string, o causal.Object, isAdded bool) (incr
 	if err != nil {
 		return c, err
 	}
-	units := new(big.Int).Rsh(absolute(delta), unitBits).Uint64() + 1
+	units := uint64(max(delta, -delta))>>unitBits + 1
 	if isAdded {
 		c.increments++
 		c.units += units

@@ -7,7 +7,6 @@ import (
 
 	"github.com/ringd/ringd/internal/base/sortkey"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
 )
@@ -156,17 +155,5 @@ func (v *View) HasFeeds() bool {
 
 // IsIncrement reports whether k is the key of an exactly-once increment of a counter.
 func (v *View) IsIncrement(k replica.Key) bool {
-	if !v.Types[k.Type].IsCounter {
-		return false
-	}
-	_, name, err := crdt.CutObject(k.Key)
-	if err != nil {
-		return false
-	}
-	part, err := crdt.ParsePart(name)
-	if err != nil {
-		return false
-	}
-	id, ok := part.RecordOf()
-	return ok && id != causal.RequestID{}
+	return v.Types[k.Type].IsCounter && crdt.IsIncrement(k.Key)
 }
