@@ -25,9 +25,9 @@ type CounterRead struct {
 	differences int
 }
 
-// latestLimits are the numbers of increments that a CounterRead asks for, one after the other. The
+// LatestLimits are the numbers of increments that a read asks for, one after the other. The
 // first covers what a dozen callers have in flight.
-var latestLimits = [...]int{16, 64, 256, 1000}
+var LatestLimits = [...]int{16, 64, 256, 1000}
 
 // CounterStep is what the caller of a CounterRead does next.
 type CounterStep uint8
@@ -46,7 +46,7 @@ const (
 
 // Latest returns the request for the step ReadLatest. The key is the prefix of all parts of the counter.
 func (c *CounterRead) Latest(counter replica.Key) replica.Parts {
-	return replica.Parts{Key: counter, Limit: latestLimits[c.differences], Latest: true}
+	return replica.Parts{Key: counter, Limit: LatestLimits[c.differences], Latest: true}
 }
 
 // AddLatest handles the page that Latest has asked for, and returns the caller's next step.
@@ -55,7 +55,7 @@ func (c *CounterRead) AddLatest(page Parts) (CounterStep, error) {
 	case page.Done:
 		c.Records.AddSubtotal(page.Omitted)
 		return c.AddPage(page)
-	case page.OwnersDiffer && c.differences+1 < len(latestLimits):
+	case page.OwnersDiffer && c.differences+1 < len(LatestLimits):
 		c.differences++
 		return ReadLatest, nil
 	}

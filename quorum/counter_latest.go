@@ -20,10 +20,13 @@ import (
 //     result is that of reading all records from these owners.
 //  4. Otherwise it asks the remaining owners, so that one owner that has missed increments costs
 //     only one more answer. If that does not help, the page has [Parts.OwnersDiffer].
+//
+// A clear needs the records of the increments that still count. So if these are few enough to be
+// among the latest, the read does not use the cut behind all records.
 
 // mergeLatest returns the pageMerge for answers to replica.Parts.Latest. It passes the parts that
 // R owners have sent to merge.
-func mergeLatest(r int, merge pageMerge) pageMerge {
+func mergeLatest(r, limit int, merge pageMerge) pageMerge {
 	return func(answers []replica.Message, findDisputes func([]causal.Known)) (Result, Op) {
 		cut, isComplete := cutOf(answers)
 		switch {
@@ -33,7 +36,8 @@ func mergeLatest(r int, merge pageMerge) pageMerge {
 			return merge(answers, findDisputes)
 		}
 		agreeing, older, err := agreeingOwners(answers, "", r)
-		if agreeing == nil && err == nil {
+		hasFewLive := 0 < older.Live() && older.Live() <= limit
+		if err == nil && (agreeing == nil || hasFewLive) {
 			agreeing, older, err = agreeingOwners(answers, cut, r)
 		}
 		switch {

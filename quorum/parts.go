@@ -100,7 +100,7 @@ func newPartsReadWithSum(v View, ask replica.Parts, sum Part) *pageRead {
 		return Result{Parts: parts, Err: err}, nil
 	}
 	if ask.Latest {
-		merge = mergeLatest(v.Quorums.R, merge)
+		merge = mergeLatest(v.Quorums.R, ask.Limit, merge)
 	}
 	return newPage(v, ask, merge)
 }

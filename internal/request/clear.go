@@ -64,13 +64,13 @@ func (c *Core) clear(
 	folded := u.Part(crdt.Folded())
 	var last []replica.Write // removes the sum of a counter's older increments, after all its other parts
 	reading := replica.Options{R: u.clearR, Timeout: u.options.Options.Timeout}
-	read := func(ask replica.Parts) (quorum.Parts, error) { return c.member.Parts(ctx, ask, reading) }
+	read := func(ask replica.Parts) (quorum.Parts, error) { return c.pageToClear(ctx, u.DataObject, ask, reading) }
 	isFirstPage := first.After == ""
 	for page, err := range ordered.PartPages(first, read) {
 		if err != nil {
 			return failed(err)
 		}
-		u.writes = nil
+		var removals []replica.Write
 		for _, part := range slices.Concat(page.Parts, page.Unsettled) {
 			if err := entry.checkCovers(part); err != nil {
 				return failed(err)
@@ -82,7 +82,7 @@ func (c *Core) clear(
 			case w.Key == folded:
 				last = append(last, w)
 			default:
-				u.writes = append(u.writes, w)
+				removals = append(removals, w)
 			}
 		}
 		if page.Done && !isFirstPage && u.BucketType.Data.Kind == crdt.Counter {
@@ -92,17 +92,57 @@ func (c *Core) clear(
 			}
 		}
 		if page.Done {
-			u.writes = append(u.writes, last...)
+			removals = append(removals, last...)
 		}
-		if _, err := c.writeParts(ctx, u); err != nil {
-			return failed(err)
+		for u.writes = range slices.Chunk(removals, keyio.RemovalsPerWrite) {
+			if _, err := c.writeParts(ctx, u); err != nil {
+				return failed(err)
+			}
+			begun = true
 		}
 		if !page.Done && cursor != nil && u.BucketType.Data.Kind != crdt.Counter && !clock.Now().Before(stopAt) {
 			return &ringdv1.UpdateResponse{Cursor: []byte(page.Through)}, nil
 		}
-		begun, isFirstPage = begun || len(u.writes) > 0, false
+		isFirstPage = false
 	}
 	return &ringdv1.UpdateResponse{}, nil
+}
+
+// pageToClear reads the next page of a clear.
+//
+// The tombstones of a counter's exactly-once increments stay for hours. So a clear first tries to get
+// a single page that leaves out only such tombstones. That needs a counter whose sum has no value,
+// because a subtotal does not show the records that the sum includes. Nor does it show the tombstones
+// of a type with n=all (see removalFor).
+func (c *Core) pageToClear(
+	ctx context.Context, of checks.DataObject, ask replica.Parts, o replica.Options,
+) (quorum.Parts, error) {
+	if of.BucketType.Data.Kind != crdt.Counter || of.BucketType.Everywhere || ask.After != "" {
+		return c.member.Parts(ctx, ask, o)
+	}
+	sumName := of.Part(crdt.Folded()).Key
+	isSum := func(part quorum.Part) bool { return part.Name == sumName }
+	omitted := 0 // increments that still count
+	for _, limit := range quorum.LatestLimits {
+		if limit < omitted {
+			continue
+		}
+		page, err := c.member.Parts(ctx, replica.Parts{Key: ask.Key, Limit: limit, Latest: true}, o)
+		if err != nil {
+			return page, err
+		}
+		if page.OwnersDiffer {
+			continue
+		}
+		if !page.Done || slices.ContainsFunc(page.Parts, isSum) {
+			break
+		}
+		omitted = page.Omitted.Live()
+		if omitted == 0 {
+			return page, nil
+		}
+	}
+	return c.member.Parts(ctx, ask, o)
 }
 
 // readEntry is the entry of a counter, register, flag or HyperLogLog, as a client has read it.

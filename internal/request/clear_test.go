@@ -1,10 +1,12 @@
 package request
 
 import (
+	"fmt"
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/crdt"
 )
 
@@ -60,6 +62,81 @@ func TestAClearRefusesAContextThatCoversOnlyAPart(t *testing.T) {
 	set.update(addition("a"), addition("b"))
 	equal(t, "the error for a set", replica.KindOf(set.clearOfFirstEntry()()), replica.KindInvalid)
 	set.wantOfAll("a=true b=true")
+}
+
+func (w *writer) incrementOnce(times int) {
+	w.options = exactlyOnce
+	for range times {
+		w.update(increment(1))
+	}
+	w.options = nil
+}
+
+func TestAClearSkipsWhatEarlierClearsHaveRemoved(t *testing.T) {
+	const cleared = 600
+	// An owner sends the parts of each attempt, and the attempts have the quorum.LatestLimits that may suffice.
+	for live, mostPerOwner := range map[int]int{0: 17, 1: 17, 16: 17, 17: 17 + 65, 150: 17 + 257} {
+		t.Run(fmt.Sprint(live), func(t *testing.T) {
+			w := newWriter(t, crdt.Counter, 0)
+			w.incrementOnce(cleared)
+			w.update(clearAll())
+			w.update(increment(5))
+			w.incrementOnce(live)
+			w.wantEverywhere(fmt.Sprint("=", 5+live))
+			w.via(0, nobody).partsSent = 0
+			w.update(clearAll())
+			if w.partsSent > 2*mostPerOwner {
+				t.Errorf("two owners have sent %d parts, want at most %d each", w.partsSent, mostPerOwner)
+			}
+			w.wantEverywhere("")
+		})
+	}
+}
+
+func TestAClearFindsAnIncrementAmongOldTombstones(t *testing.T) {
+	for _, later := range []int{40, 1100} {
+		w := newWriter(t, crdt.Counter, 0)
+		early := w.nextID()
+		w.incrementOnce(later)
+		w.update(clearAll())
+		w.options = exactlyOnce
+		w.updateAs(early, increment(7))
+		w.wantOfAll("=7")
+		w.options = nil
+		w.update(clearAll())
+		w.wantEverywhere("")
+	}
+}
+
+func TestAClearFindsIncrementsThatAnOwnerHasMissed(t *testing.T) {
+	w := newWriter(t, crdt.Counter, 0)
+	w.incrementOnce(40)
+	w.via(0, 2).update(clearAll())
+	w.via(0, 1).incrementOnce(40)
+	w.via(1, 0).update(clearAll())
+	w.wantEverywhere("")
+}
+
+// A listing shows a counter for as long as any of its records has a value.
+func TestAClearRemovesRecordsThatTheSumIncludes(t *testing.T) {
+	w := newWriter(t, crdt.Counter, 0)
+	w.incrementOnce(40)
+	of := must(w.core.check.DataObjectFrom(t.Context(), writersKey))
+	all := must(w.Parts(t.Context(), replica.Parts{Key: of.Part(crdt.Part{}), Limit: 100}, replica.Options{})).Parts
+	var known causal.Vector
+	for _, part := range all {
+		known = known.Join(part.Object.Context)
+	}
+	folding := must(crdt.NewFolding(nil, known, w.now, len(all)))
+	for _, part := range all {
+		_, name, _ := crdt.CutObject(part.Name)
+		must(folding.Add(name, part.Object.Siblings))
+	}
+	sum, _ := folding.Result()
+	must(w.Write(t.Context(), replica.Write{Key: of.Part(crdt.Folded()), Value: sum.Value, Meta: sum.Meta, Change: crdt.Assign}))
+	w.wantOfAll("=40")
+	w.update(clearAll())
+	w.wantEverywhere("")
 }
 
 func TestACountOfOneElement(t *testing.T) {

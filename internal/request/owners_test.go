@@ -32,7 +32,9 @@ type owners struct {
 	losesReads bool
 	// reads counts the reads that owners were sent.
 	reads int
-	busy  chan struct{} // has an element while an op runs
+	// partsSent counts the parts in the owners' answers.
+	partsSent int
+	busy      chan struct{} // has an element while an op runs
 }
 
 const (
@@ -160,6 +162,9 @@ func (m *owners) ask(i int, question replica.Message) (answers []replica.Message
 		fx := m.vnodes[i].Step(m.now, []vnode.Event{e}, m.disks[i])
 		for _, a := range fx.Answers {
 			answers = append(answers, a.Envelope.Message)
+			if page, ok := a.Envelope.Message.(replica.PartsAnswer); ok {
+				m.partsSent += len(page.Names)
+			}
 		}
 		if fx.Batch == nil {
 			return answers

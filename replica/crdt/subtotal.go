@@ -71,6 +71,9 @@ func (s *Subtotal) add(other Subtotal, sign int64) {
 	}
 }
 
+// Live returns the number of increments that are neither removed nor in the [Folded] sum.
+func (s Subtotal) Live() int { return int(s.live) }
+
 // sum returns the total amount of the live increments.
 func (s Subtotal) sum() *big.Int {
 	n := big.NewInt(s.high)
