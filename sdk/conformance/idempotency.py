@@ -11,7 +11,7 @@ import ringd
 from .case import Case, concurrently
 from .cluster import WITHIN, until
 from .failures import WRITE
-from .network import Exchange, Fate, lose_answer, problem, refuse
+from .network import Exchange, Fate, forward, lose_answer, problem, refuse
 
 
 def refuse_field(field: str) -> Fate:
@@ -95,6 +95,18 @@ class Idempotency(Case):
         sent = len(self.series_sent())
         bucket.insert(1)
         self.assertEqual(self.series_sent()[sent:], [""])
+
+    def test_increments_take_receipts_if_the_clock_is_wrong(self) -> None:
+        counter = self.bucket("counter").counter("k")
+
+        def set_clock_back(exchange: Exchange) -> None:
+            exchange.head = re.sub(r"(?<=ringd-series-).{12}", lambda ms: f"{int(ms[0], 16) - 60_000:012x}", exchange.head)
+            forward(exchange)
+
+        self.network.plan(WRITE, set_clock_back, lose_answer)
+        self.assertEqual([counter.increment(), counter.increment()], [1, 2])
+        self.assertEqual([bool(series) for series in self.series_sent()], [True, False, False, False])
+        self.assertEqual(counter.get(), 2)
 
     def test_outcome_at_a_busy_key_can_be_settled(self) -> None:
         bucket = self.bucket("strict")
