@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Mapping
 from typing import Any, cast
 
-from ._http import Answer, Io, Pool, is_readable, no_answer, wait_max
+from ._http import CHUNK_BYTES, Answer, Io, Pool, is_readable, no_answer, wait_max
 from ._steps import Effect, Emit, Invoke, Items, Response, Send, Sleep, Steps, T
 from ._tls import TlsFiles
 
@@ -177,13 +177,14 @@ async def _complete(io: Io[T]) -> T:
         return cast(T, end.value)
 
 
-class _Connection(asyncio.Protocol):
+class _Connection(asyncio.BufferedProtocol):
     """See _http.Connection. asyncio's streams would not do: one that is freed after a fork stops the parent's reads."""
 
     _transport: asyncio.Transport
 
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
+        self._buffer = memoryview(bytearray(CHUNK_BYTES))  # without it, asyncio maps new memory for each read
         self._unread = b""
         self._is_congested = False
         self._has_ended = False
@@ -228,8 +229,11 @@ class _Connection(asyncio.Protocol):
         if hasattr(self, "_transport") and not self._has_ended and not self._loop.is_closed():
             self._transport.abort()
 
-    def data_received(self, data: bytes) -> None:
-        self._unread += data
+    def get_buffer(self, sizehint: int) -> memoryview:
+        return self._buffer
+
+    def buffer_updated(self, nbytes: int) -> None:
+        self._unread += self._buffer[:nbytes]
         if len(self._unread) > UNREAD_BYTES_MAX:
             self._transport.pause_reading()
         self._wake(True)

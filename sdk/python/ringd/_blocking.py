@@ -9,11 +9,9 @@ from collections.abc import Callable, Generator, Mapping
 from contextlib import suppress
 from typing import Any, cast
 
-from ._http import Answer, Io, Pool, is_readable
+from ._http import CHUNK_BYTES, Answer, Io, Pool, is_readable
 from ._steps import Effect, Emit, Invoke, Items, Send, Sleep, Steps, T
 from ._tls import TlsFiles
-
-CHUNK_BYTES = 1 << 16
 
 
 class Blocking:

@@ -3,6 +3,7 @@
 import base64
 import json
 import math
+import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timezone
@@ -13,6 +14,8 @@ from ._errors import DecodeError
 from ._json import decode_exactly, encode_exactly, to_json
 
 V = TypeVar("V")
+
+NEEDS_NO_ESCAPE = re.compile(r"[\w-]*", re.ASCII)
 
 Key: TypeAlias = str | bytes
 """Any bytes. Results have keys as str, with bytes that are not UTF-8 escaped as by os.fsdecode."""
@@ -80,6 +83,8 @@ def text_field(document: Mapping[str, Any], name: str) -> str:
 
 def escape(name: Key) -> str:
     """Percent-encodes a name. That includes dots, because a proxy may remove the path segments "." and ".."."""
+    if isinstance(name, str) and NEEDS_NO_ESCAPE.fullmatch(name):
+        return name
     return quote(to_bytes(name), safe="").replace(".", "%2E")
 
 

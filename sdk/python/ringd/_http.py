@@ -17,13 +17,14 @@ from typing import Any, Protocol, TypeAlias
 import httptools
 
 from ._cluster import Member
-from ._encoding import to_bytes, to_text
+from ._encoding import to_bytes
 from ._errors import NoAnswer
 from ._steps import Response, Send, T
 from ._tls import TlsFiles, names_member
 
 Io: TypeAlias = Generator[Any, Any, T]
 
+CHUNK_BYTES = 1 << 16
 IDLE_MAX = 30  # seconds. Members close a connection after two idle minutes, and many load balancers after one
 TIMEOUT_MAX = 2_000_000  # seconds. A socket takes no infinite timeout
 UNFIT_FOR_HEADER = re.compile(r"[\0\r\n]")
@@ -93,7 +94,7 @@ class Answer:
             raise ValueError("a second answer follows")
 
     def on_header(self, name: bytes, value: bytes) -> None:
-        self.headers[name.decode().lower()] = to_text(value)
+        self.headers[name.decode().lower()] = value.decode("utf-8", "surrogateescape")
 
     def on_headers_complete(self) -> None:
         status = self._parser.get_status_code()

@@ -1,5 +1,5 @@
 // Decides whether a request may be sent again, and which error its caller gets. sdk/DESIGN.md has the reasons.
-import { randomUUID } from 'node:crypto';
+import { randomUUID, randomUUIDv7 } from 'node:crypto';
 import { percentEncode, toBytes } from './encoding.js';
 import { ConditionFailed, Conflict, evidenceOf, MaybeApplied, type RingdError, ServiceError, Unavailable } from './errors.js';
 import { type InsertSeries, PREFIX, type Series } from './series.js';
@@ -61,7 +61,7 @@ export class Attempts {
     }
     if (this.retry !== 'resend') return {};
     if (this.maybeApplied) return { 'Ringd-Request-Id': this.id, 'Ringd-Resent': 'true' };
-    this.id = uuid7();
+    this.id = randomUUIDv7();
     return { 'Ringd-Request-Id': this.id };
   }
 
@@ -127,9 +127,4 @@ function isVerdict(error: RingdError): boolean {
   const lacksValue = error.status === 404 && error.field === 'key';
   const isAboutValue = lacksValue || [ConditionFailed, Conflict, ServiceError].some((kind) => error instanceof kind);
   return isAboutValue && !evidenceOf(error).maybeApplied;
-}
-
-function uuid7(): string {
-  const afterVersion = randomUUID().slice(15).replaceAll('-', '');
-  return `${Date.now().toString(16).padStart(12, '0')}7${afterVersion}`;
 }

@@ -12,6 +12,7 @@ export const AVOID_FOR_MS = 5000;
 /** Members close a connection after two idle minutes, and many load balancers after one. */
 const IDLE_MAX_MS = 30_000;
 export const TIMER_MAX_MS = 2 ** 31 - 1;
+const METHODS_WITH_BODY = ['POST', 'PUT', 'PATCH'];
 
 export interface Attempt {
   method: string;
@@ -69,7 +70,8 @@ export class Member {
   /** The IP address and port of the last connection. */
   #peer = '';
   readonly #tlsFiles: TlsFiles;
-  readonly #agent = new Agent({ keepAlive: true, timeout: IDLE_MAX_MS });
+  /** Without a servername, it would work one out for each request. */
+  readonly #agent = new Agent({ keepAlive: true, timeout: IDLE_MAX_MS, servername: '' } as http.AgentOptions);
   /** The agent can't limit the connections, because it does not count those that are being opened. */
   #freeSlots: number;
   /** Each function gives a slot to a request that waits, or returns false if that has given up. */
@@ -142,7 +144,7 @@ export class Member {
         await this.#identify(opened, signal);
         return opened;
       };
-      const headers = { Host: this.url.host, ...attempt.headers };
+      const headers = headerList(this.url.host, attempt);
       const options: RequestOptions = { agent: this.#agent, connect, method, path: target, headers, signal };
       const request = http.request(options);
 
@@ -220,6 +222,14 @@ export class Member {
     if (clusterId !== undefined) return clusterId === this.clusterId;
     return !this.name && !this.mustNameCluster && this.vacated !== this.url.host && this.vacated !== this.#peer;
   }
+}
+
+/** Returns names and values in turn. Node takes less time for them in this form, but then adds no Content-Length. */
+function headerList(host: string, { method, headers, body }: Attempt): string[] {
+  const list = ['Host', host];
+  for (const name in headers) list.push(name, headers[name]);
+  if (body || METHODS_WITH_BODY.includes(method)) list.push('Content-Length', String(Buffer.byteLength(body ?? '')));
+  return list;
 }
 
 function startTimer({ timeoutMs }: Attempt, deadline: number, expire: () => void): NodeJS.Timeout {
