@@ -17,6 +17,12 @@ const library = {
   startServer,
   stringify: JSON.stringify,
   promised: () => Object.create({ toJSON: () => Promise.resolve(1) }),
+  putUnfitValue: (bucket, kind) => {
+    const cyclic = [];
+    cyclic.push(cyclic);
+    const values = { nan: NaN, map: new Map(), function: () => {}, date: new Date(NaN), symbol: Symbol(), cyclic };
+    return bucket.put('k', { list: [1, { field: values[kind] }] });
+  },
   transferCarelessly: (db, bucket) =>
     db.transaction((tx) => {
       tx.put(bucket, 'from', -1);

@@ -1,5 +1,6 @@
 """The conformance cases in which nothing fails."""
 
+import json
 import math
 import os
 from datetime import datetime, timedelta, timezone
@@ -90,6 +91,22 @@ class Operations(Case):
         self.assertCountEqual(plain.read("k").values, [["milk"], ["eggs"]])
         merging.update("k", lambda cart: cart + ["tea"])
         self.assertEqual(plain.get("k"), ["eggs", "milk", "tea"])
+
+    def test_batch_finds_the_same_values_as_single_gets(self) -> None:
+        bucket, texts = self.bucket(), self.bucket(codec=self.library.TEXT)
+        stored = ["null", '"text"', f' {{"a":\n-{LARGE}, "b": [ 9007199254740993,\t1.50]}} ', "[" * 60 + "]" * 60]
+        keys = [str(i) for i in range(len(stored))]
+        texts.put_many(list(zip(keys, stored)))
+        absent = bucket.read("same").context
+        for key, value in ("same", 1), ("same", 1), ("differ", 1), ("differ", 2):
+            bucket.put(key, value, context=absent)
+        with self.assertRaises(ringd.BatchError) as raised:
+            bucket.get_many([*keys, "same", "missing", "differ"])
+        *values, differ = raised.exception.results
+        self.assertEqual(values, [*map(json.loads, stored), 1, None])
+        self.assertEqual(values[:-2], [bucket.get(key) for key in keys])
+        self.assertIsInstance(differ, ringd.SiblingsError)
+        self.assertEqual(len(self.network.seen(r"POST .*/batch/get\?json=true")), 1)
 
     def test_conditions(self) -> None:
         bucket = self.bucket("strict")
@@ -268,6 +285,20 @@ class Operations(Case):
         self.assertRaises(ringd.ConditionFailed, self.db.transaction, overdraw)
         self.assertRaises(KeyError, self.db.transaction, give_up)
         self.assertEqual(bank.get_many(["a", "b"]), [1, None])
+
+    def test_failed_transaction_does_not_ask_for_the_result_of_its_patch(self) -> None:
+        bank = self.bucket("strict")
+        bank.put_many([("a", 1), ("b", 2), ("c", 3)])
+
+        def give_up(tx: Any) -> None:
+            tx.get_many(bank, ["a", "b"])
+            tx.patch_and_get(bank, "c", self.library.Patch().increment(""))
+            raise KeyError("no")
+
+        self.assertRaises(KeyError, self.db.transaction, give_up)
+        [check] = self.network.seen("POST /v1/transactions")
+        self.assertEqual(json.loads(check.body)["operations"], [])
+        self.assertEqual(bank.get("c"), 3)
 
     def test_feed_resumes_at_a_saved_position(self) -> None:
         bucket = self.bucket("watched", quorums={"w": "all"})

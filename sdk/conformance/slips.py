@@ -107,6 +107,13 @@ class Slips(Case):
         self.db.transaction(lambda tx: tx.put(bucket, "k", {**tx.get(bucket, "k"), "n": 2}))
         self.assertEqual(texts.get("k"), '{%s,"n":2,"log":[0.123456789012345678901]}' % kept)
 
+    def test_update_keeps_a_single_number_wherever_it_stands(self) -> None:
+        bucket, texts = self.bucket("strict"), self.bucket("strict", codec=self.library.TEXT)
+        for text in "1.50", "[-1.50]", "[0,2E3]", '{"a":1.50}', '{"a":\n1.50}':
+            texts.put("k", text)
+            bucket.update("k", lambda old: old)
+            self.assertEqual(texts.get("k"), text.replace("\n", ""))
+
     def test_transaction_can_turn_a_text_into_json(self) -> None:
         bucket, texts = self.bucket("strict"), self.bucket("strict", codec=self.library.TEXT)
         texts.put("k", "a:b")

@@ -287,6 +287,10 @@ class TypeScript(suite.Conformance):
     def test_promise_is_no_value(self) -> None:
         self.assertRaisesRegex(ValueError, "Promise in the field user", self.bucket().put, "k", {"user": self.library.promised()})
 
+    def test_nested_value_that_json_would_lose_is_refused(self) -> None:
+        for kind in "nan", "map", "function", "date", "symbol", "cyclic":
+            self.assertRaisesRegex(ValueError, "can't hold|circular", self.library.put_unfit_value, self.bucket(), kind)
+
     def test_update_does_not_guess_between_numbers_that_read_alike(self) -> None:
         self.bucket(codec=self.library.TEXT).put("k", "[1.000000000000000001,1.000000000000000002]")
         self.assertRaisesRegex(ValueError, "can't tell", self.bucket().update, "k", lambda numbers: numbers[1:])

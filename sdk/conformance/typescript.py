@@ -17,6 +17,7 @@ import ringd
 DURATIONS = {"ttl", "timeout", "attempt_timeout", "wait"}  # seconds in Python, and milliseconds in TypeScript
 HELPERS = [
     "stringify", "promised", "transferCarelessly", "rankWithOnePatch", "putView", "readAtOnce", "abortSoon", "retryNaively",
+    "putUnfitValue",
 ]
 UNDEFINED = {"$undefined": True}
 

@@ -39,10 +39,19 @@ def all_succeeded(results: Sequence[T | RingdError]) -> list[T]:
     return [result for result in results if not isinstance(result, RingdError)]
 
 
+def _encode(item: Mapping[str, object]) -> bytes:
+    """Is like to_json, which would take long to find that a value in base64 has nothing to escape."""
+    fields = dict(item)
+    value = fields.pop("value_b64", None)
+    if value is None:
+        return to_json(fields)
+    return b'{"value_b64":"%b",%b' % (str(value).encode(), to_json(fields).removeprefix(b"{"))
+
+
 def _split(items: Sequence[Mapping[str, object]]) -> Iterator[list[bytes]]:
     batch: list[bytes] = []
     size = 0
-    for item in map(to_json, items):
+    for item in map(_encode, items):
         if batch and (len(batch) == ITEMS_MAX or size + len(item) > BYTES_MAX):
             yield batch
             batch = []

@@ -164,9 +164,7 @@ class BaseBucket(Driven[D], Generic[D, V]):
     @operation
     def get_many(self, keys: Iterable[Key]) -> Steps[list[V | None]]:
         """Returns the value of each key, or None. Raises BatchError if some can't be read."""
-        scope = self._scope
-        entries = yield from scope.read_many(scope.call(), list(keys), scope.read_query)
-        values = [_value_or_error(entry) for entry in entries]
+        values = yield from self._scope.read_values(self._scope.call(), list(keys))
         return all_succeeded(values)
 
     @operation
@@ -371,13 +369,6 @@ def _kept_expiry(entry: Entry[V], is_strict: bool) -> dict[str, object]:
         return expiry_fields(None, keep_ttl=is_strict)
     times = [sibling.expires_at for sibling in entry.siblings if sibling.expires_at]
     return expiry_fields(None, max(times)) if len(times) == len(entry.siblings) else expiry_fields(math.inf)
-
-
-def _value_or_error(entry: Entry[Any] | RingdError) -> Any:
-    try:
-        return entry if isinstance(entry, RingdError) else entry.value
-    except RingdError as error:
-        return error
 
 
 def _error_or_none(result: object) -> RingdError | None:

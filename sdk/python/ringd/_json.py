@@ -1,6 +1,7 @@
 """JSON that rounds no number. The module json can't write given digits, so they pass through it as marked strings."""
 
 import json
+import marshal
 import re
 import uuid
 from decimal import Decimal
@@ -20,8 +21,8 @@ class _StoredFloat(float):
 
 
 def to_json(value: object) -> bytes:
-    text = json.dumps(value, separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=_mark_decimal)
-    return MARKED.sub(r"\1", text).encode()
+    text = _ENCODER.encode(value)
+    return (MARKED.sub(r"\1", text) if MARK in text else text).encode()
 
 
 def decode_exactly(data: bytes) -> Any:
@@ -29,13 +30,18 @@ def decode_exactly(data: bytes) -> Any:
     return json.loads(data, parse_float=_parse_float)
 
 
-def encode_exactly(value: object) -> bytes:
-    return to_json(_mark_stored_floats(value))
+def encode_exactly(value: Any) -> bytes:
+    try:
+        marshal.dumps(value)  # it refuses subclasses, and so rules out a _StoredFloat much faster than a loop could
+    except ValueError:
+        value = _mark_stored_floats(value)
+    return to_json(value)
 
 
 def _parse_float(digits: str) -> float:
-    if repr(float(digits)) == digits:
-        return float(digits)
+    plain = float(digits)
+    if repr(plain) == digits:
+        return plain
     number = _StoredFloat(digits)
     number.digits = digits
     return number
@@ -47,6 +53,9 @@ def _mark_decimal(value: object) -> str:
     if not value.is_finite():
         raise ValueError(f"JSON can't hold {value}")
     return f"{MARK}{value}"
+
+
+_ENCODER = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=_mark_decimal)
 
 
 def _mark_stored_floats(value: object) -> object:

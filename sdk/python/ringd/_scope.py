@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any, Generic, Literal, TypeAlias, TypedDict
 
 from ._attempts import Attempts, Retry
-from ._batches import send_batches
+from ._batches import Result, send_batches
 from ._call import Call, Request
 from ._cluster import Cluster
 from ._encoding import EXACT_JSON, JSON, Codec, Key, V, escape, expiry_fields, query_string, text_field, to_base64, to_text
@@ -165,9 +165,32 @@ class Scope(Generic[V]):
         return result
 
     def read_many(self, call: Call, keys: list[Key], query: Mapping[str, object]) -> Steps[list[Entry[V] | RingdError]]:
-        request = Request("POST", f"{self.path}/batch/get", query)
-        results = yield from send_batches(call, request, Retry.READ, [{"key_b64": to_base64(key)} for key in keys])
+        results = yield from self._get_batches(call, keys, query)
         return [result if isinstance(result, RingdError) else self.entry(result, key) for key, result in zip(keys, results)]
+
+    def read_values(self, call: Call, keys: list[Key]) -> Steps[list[V | None | RingdError]]:
+        """Is like read_many, but returns only values. Members can then embed JSON, which saves parsing it twice."""
+        embeds = self.codec is JSON and not self.merge
+        results = yield from self._get_batches(call, keys, self.read_query | {"json": embeds or None})
+        if embeds:  # siblings are compared by their stored bytes
+            several = [i for i, result in enumerate(results) if isinstance(result, dict) and len(result.get("siblings", [])) > 1]
+            again = yield from self._get_batches(call, [keys[i] for i in several], self.read_query)
+            for i, result in zip(several, again):
+                results[i] = result
+        return [self._value_in(result, key) for key, result in zip(keys, results)]
+
+    def _value_in(self, result: Result, key: Key) -> Any:
+        if isinstance(result, RingdError):
+            return result
+        siblings = result.get("siblings")
+        try:
+            return siblings[0]["json"] if siblings and "json" in siblings[0] else self.entry(result, key).value
+        except RingdError as error:
+            return error
+
+    def _get_batches(self, call: Call, keys: list[Key], query: Mapping[str, object]) -> Steps[list[Result]]:
+        request = Request("POST", f"{self.path}/batch/get", query)
+        return send_batches(call, request, Retry.READ, [{"key_b64": to_base64(key)} for key in keys])
 
     def value_headers(self, metadata: Mapping[str, str] | None) -> dict[str, str]:
         headers = {"Content-Type": self.codec.content_type}

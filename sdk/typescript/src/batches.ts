@@ -8,7 +8,7 @@ import { BatchError, errorOfProblem, expected, MaybeApplied, type Problem, Ringd
 export const ITEMS_MAX = 100;
 const BYTES_MAX = 1 << 20;
 
-type Result = EntryDocument | RingdError;
+export type Result = EntryDocument | RingdError;
 
 interface Answer {
   results: (EntryDocument & { error?: Problem })[];

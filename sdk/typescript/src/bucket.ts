@@ -5,7 +5,7 @@ import { Call, type Request, type Timeout } from './call.js';
 import { Counter, DataMap, DataSet, Flag, HyperLogLog, Register } from './data-types.js';
 import { EXPIRY_OPTIONS, type Expiry, expiryFields, type Key, keyOf, type Query, toBase64 } from './encoding.js';
 import type { Change, Entry, EntryDocument, Page, Sibling, Written } from './entries.js';
-import { ConditionFailed, Conflict, expected, RingdError } from './errors.js';
+import { ConditionFailed, Conflict, RingdError } from './errors.js';
 import { Group, type GroupOptions } from './group.js';
 import { toJson } from './json.js';
 import { Lock, type LockOptions } from './lock.js';
@@ -198,8 +198,7 @@ export class Bucket<V> {
   /** Returns the value of each key. Throws BatchError if some can't be read. */
   @checked('keys')
   async getMany(keys: readonly Key[]): Promise<(V | undefined)[]> {
-    const entries = await this.#scope.readMany(this.#scope.call(), keys, this.#scope.readQuery);
-    return allSucceeded(entries.map(valueOrError));
+    return allSucceeded(await this.#scope.readValues(this.#scope.call(), keys));
   }
 
   /** Puts different keys, in any order and not atomically. Throws BatchError if some fail. */
@@ -385,12 +384,4 @@ function keptExpiry(siblings: Sibling[], isStrict: boolean): Expiry {
   if (isStrict || siblings.length === 0) return { keepTtl: isStrict };
   const latest = Math.max(...siblings.map(({ expiresAt }) => expiresAt?.getTime() ?? Infinity));
   return latest === Infinity ? { ttlMs: Infinity } : { expiresAt: new Date(latest) };
-}
-
-function valueOrError<V>(entry: Entry<V> | RingdError): V | undefined | RingdError {
-  try {
-    return entry instanceof RingdError ? entry : entry.value;
-  } catch (error) {
-    return expected(error);
-  }
 }

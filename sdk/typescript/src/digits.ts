@@ -1,7 +1,9 @@
 // Keeps the digits of the numbers that an update has not touched. A JavaScript number can't carry them, so they are
 // put back into the new JSON text.
+import { BEFORE_NUMBER } from './json.js';
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*|[[\]{},:]/g;
+const NON_INTEGER = new RegExp(`${BEFORE_NUMBER}(-?\\d+[.eE][\\d.eE+-]*)`, 'g');
 
 /** A number in a JSON text. */
 interface Occurrence {
@@ -13,12 +15,21 @@ interface Occurrence {
 
 /** Returns the JSON text with the digits that its numbers have in the stored texts. Throws if that is ambiguous. */
 export function restoreDigits(text: string, stored: string[]): string {
+  if (!stored.some(mayChangeDigits)) return text;
   const rewritten = [...byValue(stored.filter(isJson).flatMap(numbersIn))].filter(([, old]) => old.some(changesDigits));
   if (rewritten.length === 0) return text;
   const doubles = numbersIn(text).filter(({ digits }) => String(Number(digits)) === digits); // no bigints
   const current = byValue(doubles);
   const restored = new Map(rewritten.flatMap(([value, old]) => match(old, current.get(value) ?? [])));
   return text.replace(TOKEN, (token, offset) => restored.get(offset) ?? token);
+}
+
+/** Rules out most texts, in a tenth of the time that numbersIn takes. */
+function mayChangeDigits(text: string): boolean {
+  for (const [, digits] of text.matchAll(NON_INTEGER)) {
+    if (changesDigits({ digits })) return true;
+  }
+  return false;
 }
 
 /** A transaction may have read the stored text with another codec. */
@@ -50,7 +61,7 @@ function match(old: Occurrence[], current: Occurrence[]): [number, string][] {
 }
 
 /** Reports whether parseJson and toJson together change how the number is written. */
-function changesDigits({ digits }: Occurrence): boolean {
+function changesDigits({ digits }: Pick<Occurrence, 'digits'>): boolean {
   return /[.eE]/.test(digits) && String(Number(digits)) !== digits;
 }
 

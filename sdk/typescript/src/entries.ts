@@ -89,6 +89,8 @@ export interface Page<T> {
 }
 
 interface SiblingDocument extends BytesField<'value'> {
+  /** It replaces the value, if the request has json=true. */
+  json?: unknown;
   deleted?: boolean;
   content_type?: string;
   metadata?: Record<string, string>;

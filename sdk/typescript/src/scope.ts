@@ -1,6 +1,6 @@
 // A bucket's address and options, and the requests that several of its operations need.
 import { Attempts, type Idempotency, type Retry } from './attempts.js';
-import { sendBatches } from './batches.js';
+import { type Result, sendBatches } from './batches.js';
 import { Call, type Request } from './call.js';
 import type { Cluster, TypeFacts } from './cluster.js';
 import { restoreDigits } from './digits.js';
@@ -217,9 +217,37 @@ export class Scope<V> {
   }
 
   async readMany(call: Call, keys: readonly Key[], query: Query): Promise<(Entry<V> | RingdError)[]> {
-    const items = keys.map((key) => ({ key_b64: toBase64(key) }));
-    const results = await sendBatches(call, { method: 'POST', path: `${this.path}/batch/get`, query }, 'read', items);
+    const results = await this.#getBatches(call, keys, query);
     return results.map((result, i) => (result instanceof RingdError ? result : this.entry(result, keys[i])));
+  }
+
+  /** Is like readMany, but returns only values. Members can then embed JSON, which saves parsing it twice. */
+  async readValues(call: Call, keys: readonly Key[]): Promise<(V | undefined | RingdError)[]> {
+    const embeds = this.codec === codecs.json && !this.merge;
+    const results = await this.#getBatches(call, keys, { ...this.readQuery, json: embeds || undefined });
+    if (embeds) {
+      // Siblings are compared by their stored bytes.
+      const several = results.flatMap((result, i) => ('siblings' in result && (result.siblings?.length ?? 0) > 1 ? [i] : []));
+      const theirKeys = several.map((i) => keys[i]);
+      const again = await this.#getBatches(call, theirKeys, this.readQuery);
+      for (const [position, i] of several.entries()) results[i] = again[position];
+    }
+    return results.map((result, i) => this.#valueIn(result, keys[i]));
+  }
+
+  #valueIn(result: Result, key: Key): V | undefined | RingdError {
+    if (result instanceof RingdError) return result;
+    const embedded = result.siblings?.[0]?.json;
+    try {
+      return embedded === undefined ? this.entry(result, key).value : (embedded as V);
+    } catch (error) {
+      return expected(error);
+    }
+  }
+
+  #getBatches(call: Call, keys: readonly Key[], query: Query): Promise<Result[]> {
+    const items = keys.map((key) => ({ key_b64: toBase64(key) }));
+    return sendBatches(call, { method: 'POST', path: `${this.path}/batch/get`, query }, 'read', items);
   }
 
   valueHeaders(metadata?: Record<string, string>): Record<string, string> {
