@@ -10,7 +10,7 @@ type offer struct {
 	// to has the receiver on each side, or nobody.
 	to     [2]uint8
 	visits [2]visit
-	// oldRing has the keys that were rebuilt, or have got a fourth slot, since the offer was made.
+	// oldRing has the keys that were rebuilt, or have got a fourth slot, since the offer was begun.
 	oldRing set
 	// outdated has, for each side, the keys whose vnodes ignore the offer since a session.
 	outdated [2]set

@@ -12,14 +12,17 @@
 // After a timeout or a crash, the coordinator recovers in rounds (recovery_test.go). It sends a
 // Revoke for each key to both sides. A side is the slot of one acceptor, so after a move it may have
 // several members. The receiver promises a ballot above all offers, the fence. It answers with its
-// state, or says that it has lost its data. The first rule that fits ends the round:
+// state, and says if it has lost data. The first rule that fits ends the round:
 //
 //   - R0. The last offer's mark shows. The coordinator decides that offer.
-//   - R1. Both sides have answered. It decides the latest offer whose mark shows, or aborts.
+//   - R1. Each side and each key have an answer. It decides the latest marked offer, or aborts.
 //   - R2. One member has answered for all keys. It offers the latest states to that member.
 //   - R3. One side has answered for all keys, and the other is lost. It decides the latest states,
 //     with a ballot above the fence.
 //   - R4. All have answered or are lost. It decides by the marks that it has seen.
+//
+// R3 and R4 need a round without silence, new losses, or promises above the fence. If no rule fits,
+// another round follows.
 //
 // # What is checked
 //
@@ -36,7 +39,8 @@
 // further offer arrives. If any one owner stops for good, the other two can free their keys with
 // one more offer.
 //
-// The tables in rule_test.go name, for each rule, the scenario that fails without it.
+// The tables in rule_test.go name, for each rule, the scenario that fails without it. They also
+// list four rules that the model does not need.
 //
 // # Known limits
 //

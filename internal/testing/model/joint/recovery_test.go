@@ -90,6 +90,9 @@ func (r *run) revoke(s *state, w, side, k uint8) {
 		if r.keeps(lostOwnerPromises) {
 			v.raise(j.round.fence[k])
 		}
+		if r.keeps(lostOwnerShowsMarks) {
+			a.marked = max(a.marked, r.marked(j, w, k, v.register))
+		}
 		a.lost |= of(k)
 		return
 	}

@@ -19,6 +19,7 @@ const (
 	fencesWait
 
 	beginsWithThreeOwners
+	offerKeepsItsRing
 	intentsAreNotJoined
 	conditionsAreOffered
 	marksAreInherited
@@ -60,6 +61,7 @@ const (
 
 	incompleteOwnerIsLost
 	lostOwnerPromises
+	lostOwnerShowsMarks
 	silenceIsNoLoss
 	lossPrecedesAnswers
 	fenceMustWin
@@ -103,6 +105,7 @@ var needed = []struct {
 
 	// The coordinator.
 	{beginsWithThreeOwners, "a joint write begins only with three owners", "fourth slot and a rebuild", errLost},
+	{offerKeepsItsRing, "an offer has the epoch of the ring in which the write began", "fourth slot between two holds", errLost},
 	{intentsAreNotJoined, "a key with an intent is not joined", "lock", errLockedBase},
 	{conditionsAreOffered, "a key that is only a condition gets a new state too", "condition", errLost},
 	{marksAreInherited, "later states inherit the marks", "a put at the other side", errHalf},
@@ -147,6 +150,7 @@ var needed = []struct {
 	// Recovery beside an owner that has lost data.
 	{incompleteOwnerIsLost, "an incomplete vnode answers a Revoke as lost", "two new disks in turn", errAborted},
 	{lostOwnerPromises, "a lost vnode promises the fence too", "new disk and two writes", errAborted},
+	{lostOwnerShowsMarks, "a lost vnode shows the marks that it still has", "corrupt joint record and two coordinators", errAborted},
 	{silenceIsNoLoss, "R3 and R4 wait for all silent owners", "stale acceptor", errLost},
 	{lossPrecedesAnswers, "R3 and R4 need the same losses in the round before", "new disk and a put", errAborted},
 	{fenceMustWin, "R3 and R4 need answers without a promise above the fence", "new disk and a put", errAborted},
@@ -166,8 +170,8 @@ var needed = []struct {
 	{loneOfferIsReadAgain, "a backup reads an offered state again if a scanned owner lacks it", "backup and a second offer", errBackupHasAborted},
 }
 
-// spare has the rules without which no scenario finds a violation, each with the scenarios that
-// come closest. Only one rule is taken out at a time.
+// spare has the rules that are not known to be needed, each with the scenarios that are most likely
+// to need it. Only one rule is taken out at a time.
 var spare = []struct {
 	rule      rule
 	name      string

@@ -21,7 +21,7 @@ var (
 
 func plains(all ...plainWrite) []plainWrite { return all }
 
-// small has the scenarios with up to 50,000 states.
+// small has the scenarios that always run. Each has fewer than 50,000 states.
 var small = map[string]scenario{
 	"executors":                             {joints: twoKeys, hasExecutors: true},
 	"executors and a put":                   {joints: twoKeys, plains: plains(putAtB), hasExecutors: true},
@@ -90,22 +90,24 @@ var large = map[string]scenario{
 	"second offer and a put of each key": {joints: twoKeys, plains: plains(putAtB, putSecondAtC), offers: 2},
 	"two coordinators and second offers": {joints: rivalsOfOne, offers: 2},
 
-	"move and a put":                           {joints: twoKeys, plains: plains(putAtC), offers: 2, movers: threeSlots, moves: 1},
-	"move and a crash":                         {joints: twoKeys, hasExecutors: true, movers: of(slotB), moves: 1, faulty: of(slotB), crashes: 1},
-	"new disk":                                 {joints: twoKeys, hasExecutors: true, faulty: threeSlots, losses: 1},
-	"new disk and a late copy":                 {joints: twoKeys, faulty: of(slotC), losses: 1, lateCopies: 1},
-	"new disk and a move":                      {joints: twoKeys, offers: 2, faulty: of(slotC), losses: 1, movers: of(slotB), moves: 1},
-	"new disk, a put and a second offer":       {joints: twoKeys, plains: plains(putAtB), offers: 2, faulty: threeSlots, losses: 1},
-	"new disk, a late copy and a second offer": {joints: oneKey, offers: 2, faulty: threeSlots, losses: 1, lateCopies: 1},
-	"new disk and two coordinators":            {joints: rivalsOfOne, faulty: of(slotB), losses: 1},
-	"two new disks at once":                    {joints: twoKeys, faulty: threeSlots, losses: 2, hasDoubleFaults: true},
-	"rebuild":                                  {joints: twoKeys, hasExecutors: true, faulty: threeSlots, loss: removed, losses: 1},
-	"rebuild and a put":                        {joints: twoKeys, plains: plains(putAtB), faulty: threeSlots, loss: removed, losses: 1},
-	"corrupt joint record":                     {joints: twoKeys, hasExecutors: true, faulty: threeSlots, loss: corruptJoint, losses: 1},
-	"corrupt joint record and a copy":          {joints: twoKeys, hasExecutors: true, faulty: of(slotB), loss: corruptJoint, losses: 1, copies: 1},
-	"corrupt key":                              {joints: twoKeys, hasExecutors: true, faulty: threeSlots, loss: corruptKey, losses: 1},
-	"corrupt key and a late copy":              {joints: twoKeys, faulty: threeSlots, loss: corruptKey, losses: 1, lateCopies: 1},
-	"fourth slot and a put":                    {joints: twoKeys, plains: plains(putAtB), offers: 2, newSlots: 1},
+	"move and a put":                            {joints: twoKeys, plains: plains(putAtC), offers: 2, movers: threeSlots, moves: 1},
+	"move and a crash":                          {joints: twoKeys, hasExecutors: true, movers: of(slotB), moves: 1, faulty: of(slotB), crashes: 1},
+	"new disk":                                  {joints: twoKeys, hasExecutors: true, faulty: threeSlots, losses: 1},
+	"new disk and a late copy":                  {joints: twoKeys, faulty: of(slotC), losses: 1, lateCopies: 1},
+	"new disk and a move":                       {joints: twoKeys, offers: 2, faulty: of(slotC), losses: 1, movers: of(slotB), moves: 1},
+	"new disk, a put and a second offer":        {joints: twoKeys, plains: plains(putAtB), offers: 2, faulty: threeSlots, losses: 1},
+	"new disk, a late copy and a second offer":  {joints: oneKey, offers: 2, faulty: threeSlots, losses: 1, lateCopies: 1},
+	"new disk and two coordinators":             {joints: rivalsOfOne, faulty: of(slotB), losses: 1},
+	"two new disks at once":                     {joints: twoKeys, faulty: threeSlots, losses: 2, hasDoubleFaults: true},
+	"rebuild":                                   {joints: twoKeys, hasExecutors: true, faulty: threeSlots, loss: removed, losses: 1},
+	"rebuild and a put":                         {joints: twoKeys, plains: plains(putAtB), faulty: threeSlots, loss: removed, losses: 1},
+	"corrupt joint record":                      {joints: twoKeys, hasExecutors: true, faulty: threeSlots, loss: corruptJoint, losses: 1},
+	"corrupt joint record and a copy":           {joints: twoKeys, hasExecutors: true, faulty: of(slotB), loss: corruptJoint, losses: 1, copies: 1},
+	"corrupt key":                               {joints: twoKeys, hasExecutors: true, faulty: threeSlots, loss: corruptKey, losses: 1},
+	"corrupt key and a late copy":               {joints: twoKeys, faulty: threeSlots, loss: corruptKey, losses: 1, lateCopies: 1},
+	"corrupt joint record and two coordinators": {joints: rivalsOfOne, faulty: of(slotB), loss: corruptJoint, losses: 1},
+	"fourth slot between two holds":             {joints: twoKeys, hasExecutors: true, newSlots: 1, faulty: of(slotB), loss: removed, losses: 1, losesLate: true},
+	"fourth slot and a put":                     {joints: twoKeys, plains: plains(putAtB), offers: 2, newSlots: 1},
 
 	"retry at another owner":         {joints: []jointWrite{firstAtA, {slot: slotC, keys: firstKey, isRetry: true}}, offers: 2},
 	"retry and a new disk":           {joints: []jointWrite{bothAtA, {keys: bothKeys, isRetry: true}}, faulty: of(slotA), losses: 1},

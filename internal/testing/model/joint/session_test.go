@@ -118,10 +118,11 @@ func (r *run) catchUp(s *state, k, to, from uint8) {
 		j := &s.joints[w]
 		isOfEarlierProcess := j.phase == jointLost && write.slot == to && r.keeps(sessionEndsEarlierOffers)
 		isOfOldRing := (to == slotD || r.loss == removed && v.member == memberN) && r.keeps(oldRingIsRefused)
-		for i := range j.made {
+		for i := range j.offers {
+			o := &j.offers[i]
 			for side := range bothSides.all() {
-				if write.slotOf(side) == from && (isOfEarlierProcess || isOfOldRing && j.offers[i].oldRing.has(k)) {
-					j.offers[i].outdated[side] |= of(k)
+				if write.slotOf(side) == from && (isOfEarlierProcess || isOfOldRing && o.oldRing.has(k)) {
+					o.outdated[side] |= of(k)
 				}
 			}
 		}
@@ -172,8 +173,12 @@ func (r *run) changeRing(s *state, k uint8) {
 		s.late = transfer{}
 	}
 	for w := range r.joints {
-		for i := range s.joints[w].made {
-			s.joints[w].offers[i].oldRing |= of(k)
+		j := &s.joints[w]
+		if j.phase == jointHolds && r.keeps(offerKeepsItsRing) {
+			j.offers[0].oldRing |= of(k)
+		}
+		for i := range j.made {
+			j.offers[i].oldRing |= of(k)
 		}
 	}
 }
