@@ -28,6 +28,8 @@ func TestEmptyValuesThatWouldSelectMoreAreRefused(t *testing.T) {
 				isRefused("terms", err)
 			}
 		}
+		_, refusal := c.Bucket("b").CountMatches(t.Context(), client.Query{Index: "token", Where: map[string]string{"user": "al"}})
+		isRefused("where", refusal)
 		for _, err := range c.Changes(t.Context(), c.Bucket("")) {
 			isRefused("bucket", err)
 		}

@@ -4,15 +4,20 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"strings"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
 // Query says which keys [Bucket.Query] finds.
 type Query struct {
-	// Index is the name of an index of the bucket's type.
+	// Index is the name of an index of the bucket's type. That of a compound index is its fields, such
+	// as "tenant,status,created".
 	Index string
-	// Terms selects the index terms (the indexed values) that match. The zero value matches all.
+	// Where has a value for each field of a compound index except the last. Each matches as by [Equal].
+	Where map[string]string
+	// Terms selects the index terms (the indexed values) that match, in the last field of a compound
+	// index. The zero value matches all.
 	Terms Terms
 	// KeyPrefix limits the query to keys with this prefix. If it names a collection, the query
 	// reads only one partition.
@@ -21,6 +26,19 @@ type Query struct {
 	Reverse bool
 	Limit   int
 	Values  bool
+}
+
+// condition returns q.Where and q.Terms as members take them.
+func (q Query) condition() (where map[string][]byte, _ *ringdv1.Terms, _ error) {
+	if len(q.Where) > 0 && !strings.Contains(q.Index, ",") { // a member of release 0.8 would ignore it
+		return nil, nil, invalid("where", "applies only to a compound index: use Terms for an index of one field")
+	}
+	where = make(map[string][]byte, len(q.Where))
+	for field, value := range q.Where {
+		where[field] = []byte(value)
+	}
+	terms, err := q.Terms.message()
+	return where, terms, err
 }
 
 // Terms is the condition that a query places on index terms (the indexed values).
@@ -139,7 +157,7 @@ func (b *Bucket) Query(ctx context.Context, q Query, opts ...ListOption) iter.Se
 // [Query.Limit] applies to all pages together.
 func (b *Bucket) QueryPages(ctx context.Context, q Query, opts ...ListOption) iter.Seq2[QueryPage, error] {
 	return pagesUpTo[QueryPage](q.Limit, opts, func(l listOp, limit uint32) (items []Match, _ Cursor, _ error) {
-		terms, err := q.Terms.message()
+		where, terms, err := q.condition()
 		if err != nil {
 			return nil, nil, err
 		}
@@ -148,6 +166,7 @@ func (b *Bucket) QueryPages(ctx context.Context, q Query, opts ...ListOption) it
 			BucketType: b.bucketType,
 			Bucket:     []byte(b.name),
 			Index:      q.Index,
+			Where:      where,
 			Terms:      terms,
 			KeyPrefix:  []byte(q.KeyPrefix),
 			Reverse:    q.Reverse,
@@ -175,7 +194,7 @@ func (b *Bucket) CountMatches(ctx context.Context, q Query, opts ...ReadOption) 
 	for _, o := range opts {
 		o(&s)
 	}
-	terms, err := q.Terms.message()
+	where, terms, err := q.condition()
 	if err != nil {
 		return 0, err
 	}
@@ -183,6 +202,7 @@ func (b *Bucket) CountMatches(ctx context.Context, q Query, opts ...ReadOption) 
 		BucketType: b.bucketType,
 		Bucket:     []byte(b.name),
 		Index:      q.Index,
+		Where:      where,
 		Terms:      terms,
 		KeyPrefix:  []byte(q.KeyPrefix),
 		R:          s.r,

@@ -10,14 +10,20 @@ import (
 )
 
 // Indexes is a sorted, comma-separated list of a bucket type's secondary indexes. Each is named by
-// the path of a JSON field, such as "address.zip", or by "meta:" followed by a metadata key.
+// its fields: the path of a JSON field, such as "address.zip", or "meta:" followed by a metadata key.
+// The name of a compound index has several fields, with commas between them. In the list, fieldSeparator
+// stands for those commas.
 type Indexes string
 
 const (
 	// indexesMax bounds the indexes of a bucket type, because each adds to the cost of every put.
 	indexesMax = 16
-	// indexNameBytesMax bounds the name of an index, which is part of each of its entries.
+	// indexNameBytesMax and indexFieldsMax bound the name and the terms of an index, which are part of
+	// each of its entries.
 	indexNameBytesMax = 128
+	indexFieldsMax    = 4
+	// fieldSeparator is a control character, so no field has it, and release 0.8 refuses a type with it.
+	fieldSeparator = "\x1f"
 )
 
 // NewIndexes returns the indexes with the given names. The error is of KindInvalid.
@@ -26,31 +32,58 @@ func NewIndexes(names ...string) (Indexes, error) {
 	if len(names) > indexesMax {
 		return "", Invalid("indexes", "%d indexes given, but a bucket type can have at most %d", len(names), indexesMax)
 	}
-	for _, name := range names {
-		switch {
-		case name == "" || name == "meta:" || len(name) > indexNameBytesMax:
-			return "", Invalid("indexes",
-				"%.40q is not a valid name: use up to %d bytes, such as city, address.zip or meta:owner",
-				name, indexNameBytesMax)
-		case strings.Contains(name, ",") || strings.ContainsFunc(name, unicode.IsControl) || !utf8.ValidString(name):
-			return "", Invalid("indexes",
-				"%q has a comma, a control character or invalid UTF-8: pass each index name separately", name)
-		case strings.HasPrefix(name, ".") || strings.HasPrefix(name, "$.") ||
-			strings.Contains(name, "[]") || name != strings.TrimSpace(name):
-			return "", Invalid("indexes",
-				"%q is not a field path: write only the names of the fields, such as address.zip, without a leading $. or dot, [] for arrays, or surrounding spaces",
-				name)
+	for i, name := range names {
+		if err := checkIndexName(name); err != nil {
+			return "", err
 		}
+		names[i] = strings.ReplaceAll(name, ",", fieldSeparator)
 	}
 	return Indexes(strings.Join(names, ",")), nil
 }
+
+func checkIndexName(name string) error {
+	fields := IndexFields(name)
+	for i, field := range fields {
+		switch {
+		case field == "" || field == "meta:" || len(name) > indexNameBytesMax:
+			return Invalid("indexes",
+				"%.40q is not a valid name: use up to %d bytes, such as city, address.zip, meta:owner or city,age",
+				name, indexNameBytesMax)
+		case strings.ContainsFunc(field, unicode.IsControl) || !utf8.ValidString(field):
+			return Invalid("indexes", "%q has a control character or invalid UTF-8", name)
+		case strings.HasPrefix(field, ".") || strings.HasPrefix(field, "$.") ||
+			strings.Contains(field, "[]") || field != strings.TrimSpace(field):
+			return Invalid("indexes",
+				"%q is not a field path: write only the names of the fields, such as address.zip, without a leading $. or dot, [] for arrays, or surrounding spaces",
+				field)
+		case slices.Contains(fields[:i], field):
+			return Invalid("indexes", "%q has the field %q twice", name, field)
+		case i == indexFieldsMax:
+			return Invalid("indexes", "%q has %d fields, and the limit is %d", name, len(fields), indexFieldsMax)
+		}
+	}
+	return nil
+}
+
+// IndexFields returns the fields in the name of an index. There is at least one.
+func IndexFields(name string) []string { return strings.Split(name, ",") }
+
+// IsCompound reports whether the index of that name has several fields.
+func IsCompound(name string) bool { return strings.Contains(name, ",") }
+
+// HasCompound reports whether one of the indexes has several fields.
+func (x Indexes) HasCompound() bool { return strings.Contains(string(x), fieldSeparator) }
 
 // Names returns the names of the indexes as a slice.
 func (x Indexes) Names() []string {
 	if x == "" {
 		return nil
 	}
-	return strings.Split(string(x), ",")
+	names := strings.Split(string(x), ",")
+	for i, name := range names {
+		names[i] = strings.ReplaceAll(name, fieldSeparator, ",")
+	}
+	return names
 }
 
 // CheckIndex returns an error of KindInvalid if t has no index of that name.

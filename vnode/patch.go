@@ -27,12 +27,12 @@ func (p patcher) Patched(w replica.Write, old causal.Sibling) (replica.Write, *r
 			"would have %d bytes after the patch, above the limit of %d (value_bytes_max)",
 			len(value), w.Patch.ValueBytesMax)
 	}
-	if refusal, ok := errors.AsType[*replica.Error](term.CheckCount(value, p.indexes)); ok {
-		return w, refusal
-	}
 	w.Value = value
 	if !old.Tombstone {
 		keepAttributes(&w, &old)
+	}
+	if refusal, ok := errors.AsType[*replica.Error](term.CheckCount(value, w.Meta, p.indexes)); ok {
+		return w, refusal
 	}
 	size := len(w.ContentType)
 	for _, m := range w.Meta {

@@ -18,7 +18,7 @@ func (s *State) addBucketType(t replica.BucketType) error {
 	if _, ok := s.BucketTypes[t.Name]; ok {
 		return replica.Errorf(replica.KindPrecondition, "bucket type %q exists already", t.Name)
 	}
-	if err := cmp.Or(checkQuotas(t), s.prepareFeed(t)); err != nil {
+	if err := cmp.Or(checkQuotas(t), s.checkKeepsIndexes(t), s.prepareFeed(t)); err != nil {
 		return err
 	}
 	s.BucketTypes[t.Name] = t
@@ -57,9 +57,26 @@ func (s *State) updateBucketType(was *replica.BucketType, t replica.BucketType) 
 		return replica.Errorf(replica.KindAborted, "bucket type %q has been changed since it was read: review it and try again",
 			t.Name)
 	}
-	if err := cmp.Or(checkQuotas(t), s.prepareFeed(t)); err != nil {
+	if err := cmp.Or(checkQuotas(t), s.checkKeepsIndexes(t), s.prepareFeed(t)); err != nil {
 		return err
 	}
 	s.BucketTypes[t.Name] = t
 	return nil
+}
+
+// checkKeepsIndexes returns an error if some member's release can't keep the indexes of t.
+func (s *State) checkKeepsIndexes(t replica.BucketType) error {
+	if !t.Indexes.HasCompound() {
+		return nil
+	}
+	return s.checkAllHave(capabilityCompoundIndexes, "without compound indexes")
+}
+
+func (s *State) hasCompoundIndex() bool {
+	for _, t := range s.BucketTypes {
+		if t.Indexes.HasCompound() {
+			return true
+		}
+	}
+	return false
 }

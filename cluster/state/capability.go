@@ -41,6 +41,8 @@ const (
 	// capabilityRevocations means that a member ends certificates with their users and members, and grants
 	// with their bucket types.
 	capabilityRevocations = release09
+	// capabilityCompoundIndexes means that a member keeps indexes of several fields.
+	capabilityCompoundIndexes = release09
 )
 
 // Capabilities is a sorted, comma-separated list of capability names.

@@ -23,6 +23,10 @@ func (s *State) CheckFitsRelease(m Member) error {
 			s.HasEndedGrants, capabilityRevocations,
 			"grants have ended with their bucket type, and member %s runs a release that would keep them: upgrade it",
 		},
+		{
+			s.hasCompoundIndex(), capabilityCompoundIndexes,
+			"a bucket type has a compound index, and member %s runs a release without them: upgrade it",
+		},
 	} {
 		if row.isUsed && !m.Has(row.capability) {
 			return replica.Errorf(replica.KindPrecondition, row.refusal, m.Name)

@@ -120,9 +120,6 @@ func (c *Core) writeFrom(ctx context.Context, r *ringdv1.PutRequest) (replica.Wr
 	if err := checks.Value(r.Value, limits); err != nil {
 		return replica.Write{}, err
 	}
-	if err := term.CheckCount(r.Value, clusterState.BucketTypes[key.Type].Indexes.Names()); err != nil {
-		return replica.Write{}, err
-	}
 	w := replica.Write{
 		Key: key, Value: r.Value, ContentType: checks.ContentTypeFrom(key, r.ContentType),
 		IfAbsent: r.IfAbsent, IfMatch: r.IfMatch, Return: replica.Return(r.Return),
@@ -133,6 +130,9 @@ func (c *Core) writeFrom(ctx context.Context, r *ringdv1.PutRequest) (replica.Wr
 	}
 	w.Meta, err = checks.MetaFrom(r.Metadata, r.ContentType, limits)
 	if err != nil {
+		return replica.Write{}, err
+	}
+	if err := term.CheckCount(r.Value, w.Meta, clusterState.BucketTypes[key.Type].Indexes.Names()); err != nil {
 		return replica.Write{}, err
 	}
 	if r.IfAbsent && r.IfMatch {

@@ -41,8 +41,17 @@ func newIndexed(types ...string) *indexed {
 	return m
 }
 
+// objectOfLines returns an object with a sibling for each line.
+func objectOfLines(text string) causal.Object {
+	var siblings []causal.Sibling
+	for line := range strings.SplitSeq(text, "\n") {
+		siblings = append(siblings, causal.Sibling{Value: []byte(line)})
+	}
+	return objectOf(siblings...)
+}
+
 func (m *indexed) Get(_ context.Context, g replica.Get) (quorum.Result, error) {
-	return quorum.Result{Object: objectOf(causal.Sibling{Value: []byte(m.values[g.Key.Type][g.Key.Key])})}, nil
+	return quorum.Result{Object: objectOfLines(m.values[g.Key.Type][g.Key.Key])}, nil
 }
 
 func (m *indexed) ReadRanges(_ context.Context, partitions []ring.PartitionID, ask replica.Range, _ replica.Options) (pages []quorum.Parts, _ error) {
@@ -51,10 +60,10 @@ func (m *indexed) ReadRanges(_ context.Context, partitions []ring.PartitionID, a
 	}
 	all := map[ring.PartitionID][]quorum.Part{}
 	for key, value := range m.values[ask.Type] {
-		o, names := objectOf(causal.Sibling{Value: []byte(value)}), []string{key}
+		o, names := objectOfLines(value), []string{key}
 		if ask.Index != "" {
 			names = nil
-			for _, code := range term.Codes(term.ValuesOf(o.Siblings).Terms(ask.Index)) {
+			for _, code := range term.ValuesOf(o.Siblings).Codes(ask.Index) {
 				names = append(names, code.Entry(key))
 			}
 		}

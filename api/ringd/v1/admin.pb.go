@@ -1021,7 +1021,8 @@ type BucketType struct {
 	// a range of them is cheap (see Ranges). It has up to 8 bytes, and can't be changed later.
 	Separator string `protobuf:"bytes,20,opt,name=separator,proto3" json:"separator,omitempty"`
 	// indexes are the type's secondary indexes, up to 16 (see Indexes). Each is the path of a field in JSON values, such as
-	// "address.zip", or "meta:" and the name of an entry of the metadata. An update adds to the indexes that the type has.
+	// "address.zip", or "meta:" and the name of an entry of the metadata. A compound index has up to four fields, with commas
+	// between them. An update adds to the indexes that the type has.
 	Indexes []string `protobuf:"bytes,21,rep,name=indexes,proto3" json:"indexes,omitempty"`
 	// shared says that the type has or had a link to another site (see Sites). home_elsewhere says that its strict keys, or
 	// its increments that count exactly once, are written at another site. Requests can't set either.

@@ -128,13 +128,17 @@ type FindRequest struct {
 	Index      string                 `protobuf:"bytes,3,opt,name=index,proto3" json:"index,omitempty"`
 	Terms      *Terms                 `protobuf:"bytes,4,opt,name=terms,proto3" json:"terms,omitempty"`
 	// The remaining fields are as in QueryRequest.
-	KeyPrefix     []byte               `protobuf:"bytes,5,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
-	Reverse       bool                 `protobuf:"varint,6,opt,name=reverse,proto3" json:"reverse,omitempty"`
-	Limit         uint32               `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`
-	Values        bool                 `protobuf:"varint,8,opt,name=values,proto3" json:"values,omitempty"`
-	Cursor        []byte               `protobuf:"bytes,9,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	R             *Count               `protobuf:"bytes,10,opt,name=r,proto3" json:"r,omitempty"`
-	Timeout       *durationpb.Duration `protobuf:"bytes,11,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	KeyPrefix []byte               `protobuf:"bytes,5,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
+	Reverse   bool                 `protobuf:"varint,6,opt,name=reverse,proto3" json:"reverse,omitempty"`
+	Limit     uint32               `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`
+	Values    bool                 `protobuf:"varint,8,opt,name=values,proto3" json:"values,omitempty"`
+	Cursor    []byte               `protobuf:"bytes,9,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	R         *Count               `protobuf:"bytes,10,opt,name=r,proto3" json:"r,omitempty"`
+	Timeout   *durationpb.Duration `protobuf:"bytes,11,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	// where has a value for each field of a compound index, such as "tenant,created", except the last. Each matches as
+	// Terms.equal does, and terms applies to the last field. Leave it empty for an index of one field: a member of
+	// release 0.8 would ignore it.
+	Where         map[string][]byte `protobuf:"bytes,12,rep,name=where,proto3" json:"where,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -246,6 +250,13 @@ func (x *FindRequest) GetTimeout() *durationpb.Duration {
 	return nil
 }
 
+func (x *FindRequest) GetWhere() map[string][]byte {
+	if x != nil {
+		return x.Where
+	}
+	return nil
+}
+
 type CountMatchesRequest struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	BucketType string                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
@@ -254,9 +265,11 @@ type CountMatchesRequest struct {
 	Terms      *Terms                 `protobuf:"bytes,4,opt,name=terms,proto3" json:"terms,omitempty"`
 	KeyPrefix  []byte                 `protobuf:"bytes,5,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
 	// cursor is that of the answer before.
-	Cursor        []byte               `protobuf:"bytes,6,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	R             *Count               `protobuf:"bytes,7,opt,name=r,proto3" json:"r,omitempty"`
-	Timeout       *durationpb.Duration `protobuf:"bytes,8,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	Cursor  []byte               `protobuf:"bytes,6,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	R       *Count               `protobuf:"bytes,7,opt,name=r,proto3" json:"r,omitempty"`
+	Timeout *durationpb.Duration `protobuf:"bytes,8,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	// where is as in FindRequest.
+	Where         map[string][]byte `protobuf:"bytes,9,rep,name=where,proto3" json:"where,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -347,6 +360,13 @@ func (x *CountMatchesRequest) GetTimeout() *durationpb.Duration {
 	return nil
 }
 
+func (x *CountMatchesRequest) GetWhere() map[string][]byte {
+	if x != nil {
+		return x.Where
+	}
+	return nil
+}
+
 type CountMatchesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// matches is missing until the count has ended. A key counts once for each term that matches.
@@ -422,7 +442,7 @@ const file_ringd_v1_queries_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\fR\x05after\x12\x0e\n" +
 	"\x02to\x18\x05 \x01(\fR\x02to\x12\x16\n" +
 	"\x06before\x18\x06 \x01(\fR\x06before\x12\x17\n" +
-	"\aas_text\x18\a \x01(\bR\x06asText\"\xd6\x02\n" +
+	"\aas_text\x18\a \x01(\bR\x06asText\"\xc8\x03\n" +
 	"\vFindRequest\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x16\n" +
@@ -437,7 +457,12 @@ const file_ringd_v1_queries_proto_rawDesc = "" +
 	"\x06cursor\x18\t \x01(\fR\x06cursor\x12\x1d\n" +
 	"\x01r\x18\n" +
 	" \x01(\v2\x0f.ringd.v1.CountR\x01r\x123\n" +
-	"\atimeout\x18\v \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\x96\x02\n" +
+	"\atimeout\x18\v \x01(\v2\x19.google.protobuf.DurationR\atimeout\x126\n" +
+	"\x05where\x18\f \x03(\v2 .ringd.v1.FindRequest.WhereEntryR\x05where\x1a8\n" +
+	"\n" +
+	"WhereEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x90\x03\n" +
 	"\x13CountMatchesRequest\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x16\n" +
@@ -448,7 +473,12 @@ const file_ringd_v1_queries_proto_rawDesc = "" +
 	"key_prefix\x18\x05 \x01(\fR\tkeyPrefix\x12\x16\n" +
 	"\x06cursor\x18\x06 \x01(\fR\x06cursor\x12\x1d\n" +
 	"\x01r\x18\a \x01(\v2\x0f.ringd.v1.CountR\x01r\x123\n" +
-	"\atimeout\x18\b \x01(\v2\x19.google.protobuf.DurationR\atimeout\"o\n" +
+	"\atimeout\x18\b \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12>\n" +
+	"\x05where\x18\t \x03(\v2(.ringd.v1.CountMatchesRequest.WhereEntryR\x05where\x1a8\n" +
+	"\n" +
+	"WhereEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"o\n" +
 	"\x14CountMatchesResponse\x12\x1d\n" +
 	"\amatches\x18\x01 \x01(\x04H\x00R\amatches\x88\x01\x01\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x12\x14\n" +
@@ -471,32 +501,36 @@ func file_ringd_v1_queries_proto_rawDescGZIP() []byte {
 	return file_ringd_v1_queries_proto_rawDescData
 }
 
-var file_ringd_v1_queries_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_ringd_v1_queries_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_ringd_v1_queries_proto_goTypes = []any{
 	(*Terms)(nil),                // 0: ringd.v1.Terms
 	(*FindRequest)(nil),          // 1: ringd.v1.FindRequest
 	(*CountMatchesRequest)(nil),  // 2: ringd.v1.CountMatchesRequest
 	(*CountMatchesResponse)(nil), // 3: ringd.v1.CountMatchesResponse
-	(*Count)(nil),                // 4: ringd.v1.Count
-	(*durationpb.Duration)(nil),  // 5: google.protobuf.Duration
-	(*QueryResponse)(nil),        // 6: ringd.v1.QueryResponse
+	nil,                          // 4: ringd.v1.FindRequest.WhereEntry
+	nil,                          // 5: ringd.v1.CountMatchesRequest.WhereEntry
+	(*Count)(nil),                // 6: ringd.v1.Count
+	(*durationpb.Duration)(nil),  // 7: google.protobuf.Duration
+	(*QueryResponse)(nil),        // 8: ringd.v1.QueryResponse
 }
 var file_ringd_v1_queries_proto_depIdxs = []int32{
-	0, // 0: ringd.v1.FindRequest.terms:type_name -> ringd.v1.Terms
-	4, // 1: ringd.v1.FindRequest.r:type_name -> ringd.v1.Count
-	5, // 2: ringd.v1.FindRequest.timeout:type_name -> google.protobuf.Duration
-	0, // 3: ringd.v1.CountMatchesRequest.terms:type_name -> ringd.v1.Terms
-	4, // 4: ringd.v1.CountMatchesRequest.r:type_name -> ringd.v1.Count
-	5, // 5: ringd.v1.CountMatchesRequest.timeout:type_name -> google.protobuf.Duration
-	1, // 6: ringd.v1.Queries.Find:input_type -> ringd.v1.FindRequest
-	2, // 7: ringd.v1.Queries.CountMatches:input_type -> ringd.v1.CountMatchesRequest
-	6, // 8: ringd.v1.Queries.Find:output_type -> ringd.v1.QueryResponse
-	3, // 9: ringd.v1.Queries.CountMatches:output_type -> ringd.v1.CountMatchesResponse
-	8, // [8:10] is the sub-list for method output_type
-	6, // [6:8] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	0,  // 0: ringd.v1.FindRequest.terms:type_name -> ringd.v1.Terms
+	6,  // 1: ringd.v1.FindRequest.r:type_name -> ringd.v1.Count
+	7,  // 2: ringd.v1.FindRequest.timeout:type_name -> google.protobuf.Duration
+	4,  // 3: ringd.v1.FindRequest.where:type_name -> ringd.v1.FindRequest.WhereEntry
+	0,  // 4: ringd.v1.CountMatchesRequest.terms:type_name -> ringd.v1.Terms
+	6,  // 5: ringd.v1.CountMatchesRequest.r:type_name -> ringd.v1.Count
+	7,  // 6: ringd.v1.CountMatchesRequest.timeout:type_name -> google.protobuf.Duration
+	5,  // 7: ringd.v1.CountMatchesRequest.where:type_name -> ringd.v1.CountMatchesRequest.WhereEntry
+	1,  // 8: ringd.v1.Queries.Find:input_type -> ringd.v1.FindRequest
+	2,  // 9: ringd.v1.Queries.CountMatches:input_type -> ringd.v1.CountMatchesRequest
+	8,  // 10: ringd.v1.Queries.Find:output_type -> ringd.v1.QueryResponse
+	3,  // 11: ringd.v1.Queries.CountMatches:output_type -> ringd.v1.CountMatchesResponse
+	10, // [10:12] is the sub-list for method output_type
+	8,  // [8:10] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_queries_proto_init() }
@@ -514,7 +548,7 @@ func file_ringd_v1_queries_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_queries_proto_rawDesc), len(file_ringd_v1_queries_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -13,7 +13,8 @@ import (
 // Entry is a key of a Listing.
 type Entry struct {
 	Key string
-	// Term is the indexed value under which a secondary index lists the key.
+	// Term is the indexed value under which a secondary index lists the key. For a compound index, it is
+	// that of the last field.
 	Term term.Term
 	// Object is the merge of the owners' replicas of the key, or of one of its CRDT parts. It may omit
 	// the values unless Query.Values is set.
@@ -53,11 +54,12 @@ func (q *Query) entryOf(part quorum.Part, now int64) (Entry, bool) {
 func (q *Query) mayMatch(e *Entry) bool {
 	var isWhole bool
 	e.code, e.Key, _ = term.CutEntry(e.name) // ignore errors: the owner has already parsed this name
-	e.Term, isWhole = e.code.Term()
+	last := e.code.Last()
+	e.Term, isWhole = last.Term()
 	// If the key has several siblings, it must be read: the one with the indexed value may have
 	// expired, or be hidden by a newer one.
 	e.MustRead = !isWhole || len(e.Object.Siblings) > 1
-	return q.Keys.Contains(e.Key) && (!isWhole || q.Where.Wants(e.Term, e.code))
+	return q.Keys.Contains(e.Key) && q.Leading.Wants(e.code) && (!isWhole || q.Where.Wants(e.Term, last))
 }
 
 // Confirm reports whether e belongs in the listing, given the key's object as a client would see
@@ -66,6 +68,6 @@ func (q *Query) Confirm(e *Entry, shown causal.Object) (ok bool) {
 	if q.Index == "" || !e.MustRead {
 		return shown.Live()
 	}
-	e.Term, ok = q.Where.Find(term.ValuesOf(shown.Siblings).Terms(q.Index), e.code)
+	e.Term, ok = q.Where.Find(term.ValuesOf(shown.Siblings), q.Index, e.code)
 	return ok
 }

@@ -16,8 +16,9 @@ type Query struct {
 	Bucket string
 	Keys   replica.KeyRange
 	// Index, if not empty, names a secondary index. The Listing then returns the entries that match the
-	// field Where, in index order.
+	// fields Leading and Where, in index order. Where applies to the last field of a compound index.
 	Index   string
+	Leading term.Leading
 	Where   term.Union
 	Reverse bool
 	// Values requests the values along with the keys. It does not apply to CRDT bucket types.
@@ -56,7 +57,7 @@ func (q *Query) spans() (spans []replica.KeyRange) {
 		return []replica.KeyRange{names}
 	}
 	for _, part := range q.Where.Split() {
-		spans = append(spans, part[0].Entries())
+		spans = append(spans, q.Leading.Entries(part[0].Entries()))
 	}
 	if q.Reverse {
 		slices.Reverse(spans)

@@ -19,6 +19,8 @@ type Term struct {
 //
 //	'n', the number (see appendNumber), 'n' or 't' for the kind of the term, its Text
 //	't', the first textBytesMax bytes of the text
+//
+// A compound index has codes of a third form (see compound.go). [SortCode.Last] turns them into the above.
 type SortCode string
 
 const (

@@ -36,17 +36,25 @@ func TestTermsOfValues(t *testing.T) {
 
 // Codes are stored on disk, so their bytes must not change.
 func TestCodesStay(t *testing.T) {
-	got := term.Codes([]term.Term{{Text: "12"}, {Text: "007"}, {Text: "-0.5", IsNumber: true}, {Text: "0", IsNumber: true}, {Text: "12"}})
+	got := term.ValuesOf([]causal.Sibling{{Value: []byte(`{"a":["12","007",-0.5,0,"12"]}`)}}).Codes("a")
 	want := []term.SortCode{"n\x7e\x7f\x7f\x7f\x7f\xca\xfen-0.5", "n\x80n0", "n\x81\x80\x80\x80\x8212\x01t12", "t007", "t12"}
 	if !slices.Equal(got, want) {
 		t.Errorf("the codes are %q", got)
 	}
 }
 
+// codesOf returns the codes of a number in a field, or of any bytes in the metadata.
+func codesOf(t term.Term) []term.SortCode {
+	if t.IsNumber {
+		return term.ValuesOf([]causal.Sibling{{Value: []byte(`{"a":` + t.Text + `}`)}}).Codes("a")
+	}
+	return term.ValuesOf([]causal.Sibling{{Meta: []causal.Meta{{Key: "a", Value: t.Text}}}}).Codes("meta:a")
+}
+
 // wantMatch checks that a query with c finds the stored term exactly once if want is set, and otherwise not at all.
 func wantMatch(t *rapid.T, c term.Condition, stored term.Term, want bool) {
 	found := 0
-	for _, code := range term.Codes([]term.Term{stored}) {
+	for _, code := range codesOf(stored) {
 		if decoded, isWhole := code.Term(); isWhole && decoded != stored {
 			t.Fatalf("%q stands for %v", code, decoded)
 		}

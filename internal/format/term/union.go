@@ -47,10 +47,11 @@ func (u Union) Wants(t Term, at SortCode) bool {
 	return slices.ContainsFunc(u.conditions(), func(c Condition) bool { return c.Wants(t, at) })
 }
 
-// Find returns the first term that is listed under the given SortCode and for which [Union.Wants] is true.
-func (u Union) Find(terms []Term, at SortCode) (Term, bool) {
-	for _, t := range terms {
-		if slices.Contains(t.appendCodes(nil), at) && u.Wants(t, at) {
+// Find returns the first term of the values that an index lists under the given SortCode, and for
+// which [Union.Wants] is true.
+func (u Union) Find(values Values, index string, at SortCode) (Term, bool) {
+	for code, t := range values.entries(index) {
+		if code == at && u.Wants(t, at.Last()) {
 			return t, true
 		}
 	}

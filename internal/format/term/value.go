@@ -3,6 +3,7 @@ package term
 import (
 	"bytes"
 	"encoding/json"
+	"iter"
 	"slices"
 	"strings"
 
@@ -12,7 +13,7 @@ import (
 	"github.com/ringd/ringd/replica/causal"
 )
 
-// metaPrefix begins the name of an index on metadata. The name of any other index is the path of a JSON field.
+// metaPrefix begins the name of an indexed field that is an entry of the metadata. Any other name is the path of a JSON field.
 const metaPrefix = "meta:"
 
 // Values holds the values of an object's siblings, parsed so that index terms can be extracted from them.
@@ -41,18 +42,22 @@ func ValuesOf(siblings []causal.Sibling) (values Values) {
 	return values
 }
 
-// Terms returns the terms that the named index extracts from the values.
-func (values Values) Terms(index string) (terms []Term) {
-	name, isMeta := strings.CutPrefix(index, metaPrefix)
+// Terms returns the terms that the values have in one field of an index.
+func (values Values) Terms(field string) (terms []Term) {
 	for i := range values {
-		if !isMeta {
-			terms = appendField(terms, values[i].json, index)
-			continue
-		}
-		for _, m := range values[i].meta {
-			if strings.EqualFold(m.Key, name) { // HTTP does not keep the case of a header's name
-				terms = append(terms, Term{Text: m.Value})
-			}
+		terms = values[i].appendTerms(terms, field)
+	}
+	return terms
+}
+
+func (v *parsedValue) appendTerms(terms []Term, field string) []Term {
+	name, isMeta := strings.CutPrefix(field, metaPrefix)
+	if !isMeta {
+		return appendField(terms, v.json, field)
+	}
+	for _, m := range v.meta {
+		if strings.EqualFold(m.Key, name) { // HTTP does not keep the case of a header's name
+			terms = append(terms, Term{Text: m.Value})
 		}
 	}
 	return terms
@@ -63,26 +68,79 @@ func (values Values) Terms(index string) (terms []Term) {
 const PerIndexMax = 1000
 
 // CheckCount returns an error if a value has too many terms for one of the indexes.
-func CheckCount(value []byte, indexes []string) error {
-	if len(indexes) == 0 || len(value) < PerIndexMax*len("0,") {
+func CheckCount(value []byte, meta []causal.Meta, indexes []string) error {
+	isLong := len(value) >= PerIndexMax*len("0,")
+	if len(indexes) == 0 || !isLong && !slices.ContainsFunc(indexes, replica.IsCompound) {
 		return nil
 	}
-	values := ValuesOf([]causal.Sibling{{Value: value}})
+	values := ValuesOf([]causal.Sibling{{Value: value, Meta: meta}})
 	for _, index := range indexes {
+		if err := values.CheckListed(index); err != nil {
+			return err
+		}
+		if !isLong || replica.IsCompound(index) {
+			continue
+		}
 		if n := len(values.Terms(index)); n > PerIndexMax {
-			return replica.Invalid("value", "has %d terms for the index %q, and the limit is %d", n, index, PerIndexMax)
+			return errTooManyTerms(n, index)
 		}
 	}
 	return nil
 }
 
-// Codes returns the codes of the terms, sorted and without repeats.
-func Codes(terms []Term) (codes []SortCode) {
-	for _, t := range terms {
-		codes = t.appendCodes(codes)
+func errTooManyTerms(n int, index string) error {
+	return replica.Invalid("value", "has %d terms for the index %q, and the limit is %d", n, index, PerIndexMax)
+}
+
+// CheckListed returns an error if an index leaves out one of the values, because it has too many terms.
+// Only a compound index does that.
+func (values Values) CheckListed(index string) error {
+	if !replica.IsCompound(index) {
+		return nil
+	}
+	for i := range values {
+		if _, err := values[i].termsByField(index); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Codes returns the codes under which an index lists the values, sorted and without repeats.
+func (values Values) Codes(index string) (codes []SortCode) {
+	for code := range values.entries(index) {
+		codes = append(codes, code)
 	}
 	slices.Sort(codes)
 	return slices.Compact(codes)
+}
+
+// entries yields the codes under which an index lists the values, each with the term of the index's last field.
+// A tuple never combines the terms of several siblings.
+func (values Values) entries(index string) iter.Seq2[SortCode, Term] {
+	return func(yield func(SortCode, Term) bool) {
+		var space [2]SortCode
+		if !replica.IsCompound(index) {
+			for _, t := range values.Terms(index) {
+				for _, code := range t.appendCodes(space[:0]) {
+					if !yield(code, t) {
+						return
+					}
+				}
+			}
+			return
+		}
+		for i := range values {
+			for _, tuple := range values[i].tuples(index) {
+				leading, t := tuple[:len(tuple)-1], tuple[len(tuple)-1]
+				for _, code := range t.appendCodes(space[:0]) {
+					if !yield(tupleCode(leading, code), t) {
+						return
+					}
+				}
+			}
+		}
+	}
 }
 
 // appendField appends the terms that v has at the given path. It searches each element of an array.

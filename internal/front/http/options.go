@@ -47,6 +47,7 @@ type requestOptions struct {
 	reverse, values, estimate bool
 
 	index             string
+	where             map[string][]byte
 	equal             [][]byte
 	before, keyPrefix []byte
 	asText, withKeys  bool

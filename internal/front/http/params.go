@@ -76,11 +76,18 @@ func (r *route) param(name string, isHeader bool) *param {
 
 func (x *requestState) setParam(name string, isHeader bool, values []string) error {
 	p := x.route.param(name, isHeader)
+	field, isWhere := strings.CutPrefix(name, wherePrefix)
+	if isWhere {
+		p = x.route.param(paramWhere.name, isHeader)
+	}
 	switch {
 	case p == nil:
 		return x.route.unknownParam(name, isHeader)
 	case len(values) > 1 && !p.repeats:
 		return replica.Invalid(name, "is given %d times: give it once", len(values))
+	case isWhere:
+		x.options.setWhere(field, values[0])
+		return nil
 	}
 	for _, value := range values {
 		if err := p.set(&x.options, value); err != nil {

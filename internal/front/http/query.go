@@ -34,6 +34,8 @@ var queryRoutes = []route{
 	},
 }
 
+const wherePrefix = "where."
+
 var (
 	paramIndex = &param{
 		name: "index", schema: text, required: true, doc: "The name of an index of the bucket type.",
@@ -43,6 +45,12 @@ var (
 		name: "equal", repeats: true, schema: schema{"type": "array", "items": text},
 		doc: "Matches this text, and numbers of the same value. It may be given up to 100 times.",
 		set: func(o *requestOptions, v string) error { o.equal = append(o.equal, []byte(v)); return nil },
+	}
+	// paramWhere stands for the parameters that begin with wherePrefix. The function setParam parses them.
+	paramWhere = &param{
+		name: "where", schema: schema{"type": "object", "additionalProperties": text},
+		doc: "A parameter where.FIELD for each field of a compound index except the last, such as where.tenant=acme. Each matches as equal does.",
+		set: func(*requestOptions, string) error { return errUse(wherePrefix + "FIELD=VALUE") },
 	}
 	// conditionParams say which entries of an index match.
 	conditionParams = []*param{
@@ -75,6 +83,7 @@ var (
 			name: "before", schema: text, doc: "In place of to: only terms below this one match.",
 			set: func(o *requestOptions, v string) error { o.before = []byte(v); return nil },
 		},
+		paramWhere,
 	}
 )
 
@@ -101,12 +110,21 @@ func (o *requestOptions) terms() *ringdv1.Terms {
 	}
 }
 
+// setWhere gives a leading field of a compound index its value.
+func (o *requestOptions) setWhere(field, value string) {
+	if o.where == nil {
+		o.where = make(map[string][]byte)
+	}
+	o.where[field] = []byte(value)
+}
+
 func queryIndex(x *requestState) error {
 	o := &x.options
 	got, err := do[*ringdv1.QueryResponse](x, &ringdv1.FindRequest{
 		BucketType: x.names.bucketType,
 		Bucket:     []byte(x.names.bucket),
 		Index:      o.index,
+		Where:      o.where,
 		Terms:      o.terms(),
 		KeyPrefix:  o.keyPrefix,
 		Reverse:    o.reverse,
@@ -145,6 +163,7 @@ func countMatches(x *requestState) error {
 		BucketType: x.names.bucketType,
 		Bucket:     []byte(x.names.bucket),
 		Index:      o.index,
+		Where:      o.where,
 		Terms:      o.terms(),
 		KeyPrefix:  o.keyPrefix,
 		R:          o.r,

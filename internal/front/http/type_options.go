@@ -46,7 +46,7 @@ type bucketType struct {
 	Feed           *bool   `json:"feed,omitempty" doc:"The type keeps a change feed. Switching it off ends the positions of its readers."`
 	FeedRetention  *string `json:"feed_retention,omitempty" doc:"How far the feed's readers may be behind, 24h by default. It switches the feed on."`
 
-	Indexes       []string `json:"indexes,omitzero" doc:"Fields of JSON values, such as address.zip, or meta:NAME. A change adds them to those that the type has."`
+	Indexes       []string `json:"indexes,omitzero" doc:"Fields of JSON values, such as address.zip, or meta:NAME. A compound index has up to four, with commas between them. A change adds them to those that the type has."`
 	RemoveIndexes []string `json:"remove_indexes,omitempty" doc:"Only in a change: indexes that the type has, and is to lose."`
 	Ordered       *bool    `json:"ordered,omitempty" doc:"Each member keeps an index of the keys, which makes ranges cheaper."`
 

@@ -151,12 +151,14 @@ func (d emptyResultDiagnosis) notesOnFields(ctx context.Context, t replica.Bucke
 	for i := range sample {
 		values = append(values, term.ValuesOf(sample[i].Object.Siblings)...)
 	}
-	if len(values) == 0 || len(values.Terms(index)) > 0 { // the bucket has changed meanwhile
+	indexed := replica.IndexFields(index)
+	missing := slices.IndexFunc(indexed, func(field string) bool { return len(values.Terms(field)) == 0 })
+	if len(values) == 0 || missing < 0 { // the bucket has changed meanwhile, or no value has all the fields
 		return nil
 	}
-	note := fmt.Sprintf("no value of the bucket %.100q has a text or a number in the field %q", d.bucket, index)
+	note := fmt.Sprintf("no value of the bucket %.100q has a text or a number in the field %q", d.bucket, indexed[missing])
 	fields := values.Fields()
-	if near, ok := term.NearestField(index, fields); ok {
+	if near, ok := term.NearestField(indexed[missing], fields); ok {
 		note += fmt.Sprintf(", but some have the field %q, which needs an index of that very name", near)
 	} else if len(fields) > 0 {
 		note += ". Some values have " + someOf(fields)

@@ -5,6 +5,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/feature/ordered"
+	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -56,6 +57,7 @@ func (s *Service) Find(ctx context.Context, r *ringdv1.FindRequest) (*ringdv1.Qu
 type queryRequest interface {
 	rangeRequest
 	GetIndex() string
+	GetWhere() map[string][]byte
 	GetTerms() *ringdv1.Terms
 	GetKeyPrefix() []byte
 }
@@ -65,14 +67,19 @@ func (s *Service) queryFrom(ctx context.Context, r queryRequest) (*rangeScan, er
 	if r.GetIndex() == "" {
 		return nil, errNoIndex
 	}
+	leading, err := term.NewLeading(r.GetIndex(), r.GetWhere())
+	if err != nil {
+		return nil, err
+	}
 	where, err := conditionFrom(r.GetTerms())
 	if err != nil {
 		return nil, err
 	}
 	return s.newRangeScan(ctx, r, ordered.Query{
-		Index: r.GetIndex(),
-		Where: where,
-		Keys:  replica.PrefixRange(string(r.GetKeyPrefix())),
+		Index:   r.GetIndex(),
+		Leading: leading,
+		Where:   where,
+		Keys:    replica.PrefixRange(string(r.GetKeyPrefix())),
 	})
 }
 

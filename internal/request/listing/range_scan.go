@@ -108,8 +108,8 @@ func (scan *rangeScan) key(name string) replica.Key {
 // cursor parses a cursor, and checks that it was issued for the same operation and range.
 func (scan *rangeScan) cursor(operation string, encoded []byte) (cursor, error) {
 	at := cursor{
-		of: scan.key(fmt.Sprintf("\x00%s %q %q %s %t",
-			operation, scan.query.Keys, scan.query.Index, scan.query.Where, scan.query.Reverse)),
+		of: scan.key(fmt.Sprintf("\x00%s %q %q %s%s %t",
+			operation, scan.query.Keys, scan.query.Index, scan.query.Leading, scan.query.Where, scan.query.Reverse)),
 	}
 	err := at.parse(encoded, len(scan.partitions)-1)
 	return at, err

@@ -72,6 +72,7 @@ func (w withMember) Run() int {
 		{Name: "hlls", Data: ringdv1.DataKind_DATA_KIND_HYPER_LOG_LOG},
 		{Name: "listed"},
 		{Name: "indexed", Indexes: []string{"n"}},
+		{Name: "compound", Indexes: []string{"n", "a.b,meta:m,n"}},
 	} {
 		_, err := grpc.Admin().CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t})
 		check(err)

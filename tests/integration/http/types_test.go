@@ -83,7 +83,10 @@ func TestWrongOptionsOfATypeAreRefused(t *testing.T) {
 		`{"data":"list"}`:                      "one of value, counter",
 		`{"name":"other"}`:                     "the name in the path",
 		`{"feed":false,"feed_retention":"1h"}`: "leave one of them out",
-		`{"indexes":["a,b"]}`:                  "has a comma",
+		`{"indexes":["a,a"]}`:                  "twice",
+		`{"indexes":["a,b,c,d,e"]}`:            "has 5 fields",
+		`{"indexes":["a,"]}`:                   "not a valid name",
+		`{"indexes":["a\u001fb"]}`:             "control character",
 		`{"remove_indexes":["a"]}`:             "index",
 	} {
 		send(t, "PUT /v1/types/wrong", options).is(400, words)

@@ -178,7 +178,7 @@ func (ix *Indexes) Scan(
 			return err
 		}
 		if codes[key] == nil && !records.HasApart(s.Object) {
-			codes[key] = term.Codes(term.ValuesOf(s.Object.Siblings).Terms(m.Index))
+			codes[key] = term.ValuesOf(s.Object.Siblings).Codes(m.Index)
 		}
 		_, hasTerm := slices.BinarySearch(codes[key], code)
 		isStale := !hasTerm && !records.HasApart(s.Object)

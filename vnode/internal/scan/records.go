@@ -106,7 +106,7 @@ func (r *Request) lacksTerm(name string, o causal.Object) bool {
 		return false
 	}
 	code, _, _ := term.CutEntry(name)
-	return !slices.Contains(term.Codes(term.ValuesOf(o.Siblings).Terms(r.Index)), code)
+	return !slices.Contains(term.ValuesOf(o.Siblings).Codes(r.Index), code)
 }
 
 // stateOf judges an object. The value of a strict key is listed even if it has expired, because

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -21,7 +22,7 @@ type queryFlags struct {
 	client.Query
 	key                             cli.KeyFlags
 	r                               cli.QuorumFlag
-	equal                           []string
+	equal, where                    []string
 	prefix, from, after, to, before string
 	asText, terms, count            bool
 }
@@ -40,6 +41,9 @@ given up to 100 times. --from and --to match the terms between them, both includ
 they match numbers, and texts that read as numbers. Otherwise, or with --as-text, they
 match texts by their bytes. Without a condition, every term matches.
 
+A compound index, such as city,age, needs --where FIELD=VALUE for each field except the
+last. The conditions and the order apply to the last field.
+
 The keys come in the order of their terms, once for each term that matches. With
 "-o json", each line has the key and the term. Put -- before a negative TERM.
 
@@ -49,7 +53,8 @@ The keys come in the order of their terms, once for each term that matches. With
   ringctl query people city --equal Berlin --equal Oslo
   ringctl query people age --after 65 --count
   ringctl query people born --prefix 1984- --values
-  ringctl query people score --reverse --limit 10`,
+  ringctl query people score --reverse --limit 10
+  ringctl query people city,age --where city=Oslo --from 18`,
 		Args: cobra.RangeArgs(2, 3),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			bucket, _, err := f.key.Read(args[:1])
@@ -71,6 +76,7 @@ The keys come in the order of their terms, once for each term that matches. With
 	}
 	flags := cmd.Flags()
 	f.key.Define(ctl, cmd)
+	flags.StringArrayVar(&f.where, "where", nil, "`FIELD=VALUE` for a leading field of a compound index; may be repeated")
 	flags.StringArrayVar(&f.equal, "equal", nil, "match this term; may be repeated")
 	flags.StringVar(&f.prefix, "prefix", "", "match the texts that begin with this")
 	flags.StringVar(&f.from, "from", "", "the lowest term that matches")
@@ -128,7 +134,26 @@ func (f *queryFlags) complete(cmd *cobra.Command, index string, term []string) e
 		f.Terms = f.Terms.WithoutTo()
 	}
 	f.Index = index
-	return readBound(f.key, "--key-prefix", &f.KeyPrefix)
+	return cmp.Or(f.readWhere(), readBound(f.key, "--key-prefix", &f.KeyPrefix))
+}
+
+// readWhere fills in f.Where.
+func (f *queryFlags) readWhere() error {
+	if len(f.where) > 0 && !strings.Contains(f.Index, ",") {
+		return exit.Usagef("--where applies only to a compound index: use TERM for an index of one field")
+	}
+	f.Where = make(map[string]string)
+	for _, pair := range f.where {
+		field, value, ok := strings.Cut(pair, "=")
+		if !ok {
+			return exit.Usagef("--where %s: use FIELD=VALUE", printing.Name(pair))
+		}
+		if _, isRepeated := f.Where[field]; isRepeated {
+			return exit.Usagef("--where names the field %s twice: a query takes one value for it", printing.Name(field))
+		}
+		f.Where[field] = value
+	}
+	return nil
 }
 
 func (f *queryFlags) printCount(ctl *cli.Session, cmd *cobra.Command, bucket string) error {

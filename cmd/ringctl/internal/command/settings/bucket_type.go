@@ -65,7 +65,7 @@ func (f *bucketTypeFlags) define(cmd *cobra.Command) {
 	cmd.Flags().Uint32Var(&f.rate, "request-rate", 0,
 		"requests per second that each member takes for the type's keys; 0 is no limit")
 	cmd.Flags().StringArrayVar(&f.indexes, "index", nil,
-		"index a `field` of JSON values, such as address.zip, or meta:NAME; may be repeated")
+		"index a `field` of JSON values, such as address.zip, or meta:NAME, or several as in city,age; may be repeated")
 	cmd.Flags().BoolVar(&f.ordered, "ordered", false,
 		"keep an index of the keys at each member, which makes ranges cheaper")
 	f.feed.define(cmd)

@@ -68,5 +68,9 @@ func indexesText(indexes []string) string {
 	if len(indexes) == 0 {
 		return "none"
 	}
-	return printing.Name(strings.Join(indexes, ","))
+	names := make([]string, len(indexes))
+	for i, index := range indexes {
+		names[i] = printing.Name(index)
+	}
+	return strings.Join(names, " ") // a comma would make them look like one compound index
 }

@@ -1,0 +1,183 @@
+package term
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/internal/base/sortkey"
+	"github.com/ringd/ringd/replica"
+)
+
+// A compound index lists a key under a tuple: one term for each leading field, and one for the last
+// field. The SortCode of a tuple consists of:
+//
+//	the number of leading fields, as a digit
+//	a sortkey part for each leading term (see leadingCode)
+//	a sortkey part with the SortCode of the last term
+//	the spelling of each leading term, with a comma after each
+//
+// So the entries with the same leading terms lie together, in the order of a simple index on the last
+// field. A spelling is empty unless the term is a text that reads as a number. Such a text lies among
+// the numbers of its value, so that a query reads one range, and its spelling tells "1.1" from "1.10".
+
+// kindHash begins the code of a long leading text.
+const kindHash = "h"
+
+// leadingCode returns the code of a leading term. Leading terms need no order, so a hash stands for a
+// long text, and a query never has to read values to tell two of them apart.
+func leadingCode(text string) SortCode {
+	if n, ok := numberCode(text); ok {
+		return n
+	}
+	if len(text) < textBytesMax {
+		return textCode(text)
+	}
+	sum := sha256.Sum256([]byte(text))
+	return kindHash + SortCode(sum[:])
+}
+
+// leadingPrefix returns the beginning of the codes of all tuples with the given leading terms.
+func leadingPrefix(leading []Term) []byte {
+	prefix := []byte{'0' + byte(len(leading))}
+	for _, t := range leading {
+		prefix = sortkey.Append(prefix, []byte(leadingCode(t.Text)))
+	}
+	return prefix
+}
+
+// tupleCode returns the code of a tuple, given the code of its last term.
+func tupleCode(leading []Term, last SortCode) SortCode {
+	code := sortkey.Append(leadingPrefix(leading), []byte(last))
+	for _, t := range leading {
+		if !t.IsNumber && readsAsNumber(t.Text) {
+			code = append(code, t.Text...)
+		}
+		code = append(code, ',')
+	}
+	return SortCode(code)
+}
+
+// Last returns the code of the last term of a tuple. For a simple index, it returns c itself.
+func (c SortCode) Last() SortCode {
+	last, _ := c.cutTuple()
+	return last
+}
+
+func (c SortCode) cutTuple() (last SortCode, spellings string) {
+	if c == "" || !isDigits(string(c[:1])) {
+		return c, ""
+	}
+	var part []byte
+	rest := []byte(c[1:])
+	for range c[0] - '0' + 1 {
+		part, rest, _ = sortkey.Cut(rest) // a malformed code gives an empty one, which no value has
+	}
+	return SortCode(part), string(rest)
+}
+
+// termsByField returns the terms that v has in each field of a compound index, or nil if it lacks a field.
+// It returns an error if v has too many tuples. As in MongoDB, only one field may have several terms, because
+// the number of tuples would otherwise be a product.
+func (v *parsedValue) termsByField(index string) ([][]Term, error) {
+	fields := replica.IndexFields(index)
+	terms := make([][]Term, len(fields))
+	for i, field := range fields {
+		terms[i] = v.appendTerms(nil, field)
+		if len(terms[i]) == 0 {
+			return nil, nil
+		}
+	}
+	several := ""
+	for i, field := range fields {
+		switch n := len(terms[i]); {
+		case n > PerIndexMax:
+			return nil, errTooManyTerms(n, index)
+		case n > 1 && several != "":
+			return nil, replica.Invalid("value",
+				"has several terms in both %q and %q, but the index %q allows that in only one field", several, field, index)
+		case n > 1:
+			several = field
+		}
+	}
+	return terms, nil
+}
+
+// tuples returns the tuples that v has in a compound index. A value that a put would refuse has none.
+func (v *parsedValue) tuples(index string) [][]Term {
+	byField, _ := v.termsByField(index)
+	count := 0
+	for _, terms := range byField {
+		count = max(count, len(terms))
+	}
+	tuples := make([][]Term, count)
+	for i := range tuples {
+		tuples[i] = make([]Term, len(byField))
+		for field, terms := range byField {
+			tuples[i][field] = terms[min(i, len(terms)-1)]
+		}
+	}
+	return tuples
+}
+
+// Leading is what a query asks of the leading fields of a compound index: a value for each, which matches
+// as by [Equal]. The zero value asks nothing, and is that of a simple index.
+type Leading struct{ values []Term }
+
+// NewLeading returns the Leading for a query of an index, given the values by their fields. The error is of
+// KindInvalid, and says that a leading field has no value, or that another field has one.
+func NewLeading(index string, where map[string][]byte) (l Leading, _ error) {
+	fields := replica.IndexFields(index)
+	fields = fields[:len(fields)-1]
+	for field := range where {
+		if !slices.Contains(fields, field) {
+			return Leading{}, replica.Invalid("where",
+				"has the field %.200q, but takes only the fields before the last one of the index %.200q", field, index)
+		}
+	}
+	for _, field := range fields {
+		value, ok := where[field]
+		if !ok {
+			return Leading{}, replica.Invalid("where",
+				"lacks the field %.200q: give a value for each field before the last one of the index %.200q", field, index)
+		}
+		l.values = append(l.values, Term{Text: string(value)})
+	}
+	return l, nil
+}
+
+// Entries returns the range of index entries that a query has to scan, given [Condition.Entries] of its last field.
+func (l Leading) Entries(last replica.KeyRange) replica.KeyRange {
+	if len(l.values) == 0 {
+		return last
+	}
+	prefix := SortCode(leadingPrefix(l.values))
+	end := prefix + SortCode(last.To)
+	if last.To == "" {
+		end = SortCode(replica.PrefixRange(string(prefix)).To)
+	}
+	return replica.KeyRange{From: (prefix + SortCode(last.From)).Entry(""), To: end.Entry("")}
+}
+
+// Wants reports whether l matches the leading terms of an entry that is within [Leading.Entries].
+func (l Leading) Wants(at SortCode) bool {
+	_, rest := at.cutTuple()
+	for _, value := range l.values {
+		var spelling string
+		spelling, rest, _ = strings.Cut(rest, ",")
+		if spelling != "" && spelling != value.Text {
+			return false
+		}
+	}
+	return true
+}
+
+// String returns a text that identifies l, like [Union.String]. It is empty for the zero value.
+func (l Leading) String() string {
+	var text []byte
+	for _, value := range l.values {
+		text = fmt.Appendf(text, "%q", value.Text)
+	}
+	return string(text)
+}

@@ -1,0 +1,75 @@
+package vnode_test
+
+import (
+	"flag"
+	"fmt"
+	"sync/atomic"
+	"testing"
+
+	"github.com/ringd/ringd/internal/format/term"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/vnode"
+)
+
+var indexedKeys = flag.Int("indexed-keys", 2000, "the most keys in TestPageOfACompoundIndexReadsOnlyItsMatches")
+
+func (b *bench) indexPeopleBy(names ...string) {
+	indexes, err := replica.NewIndexes(names...)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	b.config.BucketTypes["people"] = replica.BucketType{N: 3, Indexes: indexes}
+	b.install()
+}
+
+func TestBuildSkipsAndReportsAValueWithTwoLists(t *testing.T) {
+	b := newOwner(t)
+	b.indexPeopleBy()
+	b.do(replicated("people/a", `{"city":["Bern","Oslo"],"age":1}`, foreign(1)))
+	b.do(replicated("people/b", `{"city":["Bern","Oslo"],"age":[1,2]}`, foreign(2)))
+	b.do(replicated("people/c", `{"city":"Bern"}`, foreign(3)))
+	b.indexPeopleBy("city,age")
+	b.equal("entries", b.settleIndexes(), 2)
+	b.noticed(vnode.NoticeUnlisted, 1)
+	b.do(replicated("people/b", `{"city":"Bern","age":[1,2,3]}`, foreign(4), foreign(2)))
+	b.equal("entries after a new value", b.settleIndexes(), 5)
+	b.noticed(vnode.NoticeUnlisted, 1)
+}
+
+// With -v, the test prints how many entries and records a page of 20 reads.
+func TestPageOfACompoundIndexReadsOnlyItsMatches(t *testing.T) {
+	b := newOwner(t)
+	b.indexPeopleBy("n", "t,s,n")
+	var reads atomic.Int64
+	readsOfPage := func(index string, where map[string][]byte) int64 {
+		leading, err := term.NewLeading(index, where)
+		if err != nil {
+			t.Fatal(err)
+		}
+		scan := scanOf("people", index)
+		scan.Range.Keys = leading.Entries(term.Condition{}.Entries())
+		scan.Range.Limit = 20
+		scan.Range.Reverse = true
+		b.disk.FailReads(func([]byte) bool { return reads.Add(1) < 0 }, nil) // only counts
+		defer b.disk.FailReads(nil, nil)
+		b.equal("the page of "+index, summaryOf(b.do(scan)), "20 []")
+		return reads.Swap(0)
+	}
+	b.do(scanOf("people", "n")) // loads the vnodes
+	stored := 0
+	var first int64
+	for _, keys := range []int{*indexedKeys / 10, *indexedKeys} {
+		for ; stored < keys; stored++ {
+			value := fmt.Sprintf(`{"t":"t%d","s":%d,"n":%d}`, stored%3, stored%2, stored)
+			b.do(replicated(fmt.Sprint("people/", stored), value, causal.Dot{Actor: 1, Counter: uint64(stored + 1)}))
+		}
+		simple, compound := readsOfPage("n", nil), readsOfPage("t,s,n", map[string][]byte{"t": []byte("t1"), "s": []byte("0")})
+		t.Logf("with %d keys, the simple index reads %d times, and the compound one %d times", keys, simple, compound)
+		b.equal("reads of the compound index", compound, simple)
+		if first == 0 {
+			first = compound
+		}
+		b.equal("reads with more keys", compound, first)
+	}
+}
