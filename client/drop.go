@@ -2,12 +2,14 @@ package client
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// dropTimeout replaces Config.Timeout for Bucket.Drop, whose duration grows with the size of the bucket.
+// dropTimeout replaces Config.Timeout for Bucket.Drop and Bucket.DeletePrefix, whose durations grow with the
+// number of keys.
 const dropTimeout = 24 * time.Hour
 
 // Drop removes all keys of the bucket. It needs a majority of the owners of every partition, and
@@ -21,6 +23,27 @@ func (b *Bucket) Drop(ctx context.Context) error {
 		Bucket:     []byte(b.name),
 	})
 	return err
+}
+
+// DeletePrefix deletes the keys that begin with prefix, which must not be empty, and returns how many it
+// has deleted. It is not atomic, and keys that are written concurrently may or may not be deleted. It needs
+// the grants to list, read and write. After [ErrUnknown], some keys may be gone: call it again.
+func (b *Bucket) DeletePrefix(ctx context.Context, prefix string) (deleted int64, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, dropTimeout)
+	defer cancel()
+	request := &ringdv1.DeletePrefixRequest{BucketType: b.bucketType, Bucket: []byte(b.name), Prefix: []byte(prefix)}
+	for {
+		got, err := ringdv1.NewDropsClient(b.c.Conn()).DeletePrefix(ctx, request)
+		if e, ok := errors.AsType[*Error](err); ok && deleted > 0 {
+			e.Code = CodeUnknown
+			e.MaybeApplied = true
+		}
+		deleted += int64(got.GetDeleted())
+		request.Cursor = got.GetCursor()
+		if len(request.Cursor) == 0 {
+			return deleted, err
+		}
+	}
 }
 
 // Delete deletes the bucket type. It returns [ErrPrecondition] if the type has keys.

@@ -97,6 +97,7 @@ var limitCases = map[string][]limitCase{
 	"Queries.Find":           scanCases,
 	"Queries.CountMatches":   scanCases,
 	"Notes.ExplainBucket":    scanCases,
+	"Drops.DeletePrefix":     scanCases,
 	"Drops.DropBucket":       freeForType,
 	"Drops.DeleteBucketType": freeOfCharge,
 	"DataTypes.Update": {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -67,12 +68,17 @@ func (c *Core) dropBucket(ctx context.Context, r *ringdv1.DropBucketRequest) (*r
 		})
 	}
 	if err != nil {
-		e := replica.Errorf(replica.KindUnavailable,
-			"dropping the bucket did not finish, so some keys may be gone and others not: %v", err)
-		e.MaybeApplied = true
-		return nil, e
+		return nil, errUnfinished("dropping the bucket", err)
 	}
 	return new(ringdv1.DropBucketResponse), nil
+}
+
+// errUnfinished returns the error of a removal of many keys that has failed on its way.
+func errUnfinished(removal string, cause error) error {
+	e := replica.Errorf(replica.KindUnavailable,
+		"%s did not finish, so some keys may be gone and others not: %v", removal, cause)
+	e.MaybeApplied = true
+	return e
 }
 
 // retryEach runs n steps concurrently and retries those that fail. It gives up once a step has
@@ -116,29 +122,44 @@ func (c *Core) deleteEachKey(ctx context.Context, t replica.BucketType, bucket [
 		R:             counts.To(replica.Quorum),
 		WithUnsettled: true,
 	}
-	options := &ringdv1.WriteOptions{W: counts.To(replica.Quorum), Sloppy: new(false)}
 	return c.listing.ListKeys(ctx, list, func(ctx context.Context, page *ringdv1.ListKeysResponse) error {
-		return c.retryEach(ctx, len(page.Keys), func(ctx context.Context, i int) error {
-			key := &ringdv1.Key{BucketType: t.Name, Bucket: bucket, Key: page.Keys[i]}
-			if t.Data.Kind != crdt.None {
-				return c.clearWhole(ctx, key, options)
-			}
-			return c.deleteAsRead(ctx, key)
-		})
+		_, err := c.deleteKeys(ctx, t, bucket, page.Keys)
+		return err
 	})
+}
+
+// deleteKeys deletes keys concurrently, with majority quorums. It returns how many had a value, and
+// counts every key of a data type.
+func (c *Core) deleteKeys(ctx context.Context, t replica.BucketType, bucket []byte, keys [][]byte) (int, error) {
+	options := &ringdv1.WriteOptions{W: counts.To(replica.Quorum), Sloppy: new(false)}
+	var deleted atomic.Int64
+	err := c.retryEach(ctx, len(keys), func(ctx context.Context, i int) (err error) {
+		key := &ringdv1.Key{BucketType: t.Name, Bucket: bucket, Key: keys[i]}
+		hadValue := true
+		if t.Data.Kind != crdt.None {
+			err = c.clearWhole(ctx, key, options)
+		} else {
+			hadValue, err = c.deleteAsRead(ctx, key)
+		}
+		if err == nil && hadValue {
+			deleted.Add(1)
+		}
+		return err
+	})
+	return int(deleted.Load()), err
 }
 
 // deleteAsRead reads key, and deletes only the values that it has read. A deletion without a causal
 // context could be delayed until after the bucket drop has finished, and would then delete a newer
-// write.
-func (c *Core) deleteAsRead(ctx context.Context, key *ringdv1.Key) error {
+// write. It reports whether it has deleted a value.
+func (c *Core) deleteAsRead(ctx context.Context, key *ringdv1.Key) (bool, error) {
 	k, err := c.keys.PlainKeyFrom(ctx, key, replica.Options{W: replica.Quorum})
 	if err != nil {
-		return err
+		return false, err
 	}
-	found, _, err := k.Read(ctx)
+	found, values, err := k.Read(ctx)
 	if err != nil || found.Context.Empty() {
-		return err
+		return false, err
 	}
 	w := replica.Write{
 		Key:     k.Key,
@@ -149,9 +170,9 @@ func (c *Core) deleteAsRead(ctx context.Context, key *ringdv1.Key) error {
 		Options: k.Options,
 	}
 	if _, err = c.member.Write(ctx, w); replica.KindOf(err) == replica.KindPrecondition {
-		return nil
+		return false, nil
 	}
-	return err
+	return len(values) > 0, err
 }
 
 // clearWhole empties the CRDT at key, with as many requests as its size requires.

@@ -172,6 +172,17 @@ func table() []*operation {
 			class: reads, run: runIn(listingOf, (*listing.Service).IndexProgress),
 		}.operation(),
 
+		// The deletion of a prefix. It pays for its keys as a scan does for its pages.
+		operationSpec[*ringdv1.DeletePrefixRequest, *ringdv1.DeletePrefixResponse]{
+			method:   ringdv1.Drops_DeletePrefix_FullMethodName,
+			on:       checks.NamedBucket[*ringdv1.DeletePrefixRequest],
+			reveals:  always[*ringdv1.DeletePrefixRequest]("the deletion of a prefix"),
+			accesses: deletePrefixAccesses,
+			scan:     pacing.Resumable,
+			class:    paged,
+			run:      (*Core).deletePrefix,
+		}.operation(),
+
 		// Dropping buckets and bucket types. These operations run for a long time, and limit their
 		// own load on the members.
 		operationSpec[*ringdv1.DropBucketRequest, *ringdv1.DropBucketResponse]{

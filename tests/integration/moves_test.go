@@ -57,6 +57,7 @@ var requestsDuringMoves = [][2]string{
 	{"Services.Call", `service:"tally" key:"#" method:"add" body:"1" timeout{seconds:60}`},
 	{"Redis.Execute", `transactions{commands{arguments:["INCR","#"]}}`},
 	{"Topics.Publish", `topic:"t" messages:"#"`},
+	{"Drops.DeletePrefix", `bucket_type:"plain" bucket:"empty" prefix:"p"`},
 	{"Drops.DropBucket", `bucket_type:"plain" bucket:"empty"`},
 }
 

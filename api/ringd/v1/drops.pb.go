@@ -109,6 +109,130 @@ func (*DropBucketResponse) Descriptor() ([]byte, []int) {
 	return file_ringd_v1_drops_proto_rawDescGZIP(), []int{1}
 }
 
+type DeletePrefixRequest struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	BucketType string                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
+	Bucket     []byte                 `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// prefix must not be empty.
+	Prefix []byte `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// cursor is that of the answer before.
+	Cursor        []byte `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeletePrefixRequest) Reset() {
+	*x = DeletePrefixRequest{}
+	mi := &file_ringd_v1_drops_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeletePrefixRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeletePrefixRequest) ProtoMessage() {}
+
+func (x *DeletePrefixRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_drops_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeletePrefixRequest.ProtoReflect.Descriptor instead.
+func (*DeletePrefixRequest) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_drops_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *DeletePrefixRequest) GetBucketType() string {
+	if x != nil {
+		return x.BucketType
+	}
+	return ""
+}
+
+func (x *DeletePrefixRequest) GetBucket() []byte {
+	if x != nil {
+		return x.Bucket
+	}
+	return nil
+}
+
+func (x *DeletePrefixRequest) GetPrefix() []byte {
+	if x != nil {
+		return x.Prefix
+	}
+	return nil
+}
+
+func (x *DeletePrefixRequest) GetCursor() []byte {
+	if x != nil {
+		return x.Cursor
+	}
+	return nil
+}
+
+type DeletePrefixResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// deleted counts the keys of this call. For a data type, it may include keys that were already empty.
+	Deleted uint64 `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	// cursor is set until all keys are deleted. Send the request again with it, to any member.
+	Cursor        []byte `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeletePrefixResponse) Reset() {
+	*x = DeletePrefixResponse{}
+	mi := &file_ringd_v1_drops_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeletePrefixResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeletePrefixResponse) ProtoMessage() {}
+
+func (x *DeletePrefixResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_drops_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeletePrefixResponse.ProtoReflect.Descriptor instead.
+func (*DeletePrefixResponse) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_drops_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *DeletePrefixResponse) GetDeleted() uint64 {
+	if x != nil {
+		return x.Deleted
+	}
+	return 0
+}
+
+func (x *DeletePrefixResponse) GetCursor() []byte {
+	if x != nil {
+		return x.Cursor
+	}
+	return nil
+}
+
 type DeleteBucketTypeRequest struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	BucketType string                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
@@ -120,7 +244,7 @@ type DeleteBucketTypeRequest struct {
 
 func (x *DeleteBucketTypeRequest) Reset() {
 	*x = DeleteBucketTypeRequest{}
-	mi := &file_ringd_v1_drops_proto_msgTypes[2]
+	mi := &file_ringd_v1_drops_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -132,7 +256,7 @@ func (x *DeleteBucketTypeRequest) String() string {
 func (*DeleteBucketTypeRequest) ProtoMessage() {}
 
 func (x *DeleteBucketTypeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_drops_proto_msgTypes[2]
+	mi := &file_ringd_v1_drops_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -145,7 +269,7 @@ func (x *DeleteBucketTypeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteBucketTypeRequest.ProtoReflect.Descriptor instead.
 func (*DeleteBucketTypeRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_drops_proto_rawDescGZIP(), []int{2}
+	return file_ringd_v1_drops_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *DeleteBucketTypeRequest) GetBucketType() string {
@@ -172,7 +296,7 @@ type DeleteBucketTypeResponse struct {
 
 func (x *DeleteBucketTypeResponse) Reset() {
 	*x = DeleteBucketTypeResponse{}
-	mi := &file_ringd_v1_drops_proto_msgTypes[3]
+	mi := &file_ringd_v1_drops_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -184,7 +308,7 @@ func (x *DeleteBucketTypeResponse) String() string {
 func (*DeleteBucketTypeResponse) ProtoMessage() {}
 
 func (x *DeleteBucketTypeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_drops_proto_msgTypes[3]
+	mi := &file_ringd_v1_drops_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -197,7 +321,7 @@ func (x *DeleteBucketTypeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteBucketTypeResponse.ProtoReflect.Descriptor instead.
 func (*DeleteBucketTypeResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_drops_proto_rawDescGZIP(), []int{3}
+	return file_ringd_v1_drops_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DeleteBucketTypeResponse) GetWaitsFor() []string {
@@ -216,17 +340,27 @@ const file_ringd_v1_drops_proto_rawDesc = "" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\fR\x06bucket\"\x14\n" +
-	"\x12DropBucketResponse\"W\n" +
+	"\x12DropBucketResponse\"~\n" +
+	"\x13DeletePrefixRequest\x12\x1f\n" +
+	"\vbucket_type\x18\x01 \x01(\tR\n" +
+	"bucketType\x12\x16\n" +
+	"\x06bucket\x18\x02 \x01(\fR\x06bucket\x12\x16\n" +
+	"\x06prefix\x18\x03 \x01(\fR\x06prefix\x12\x16\n" +
+	"\x06cursor\x18\x04 \x01(\fR\x06cursor\"H\n" +
+	"\x14DeletePrefixResponse\x12\x18\n" +
+	"\adeleted\x18\x01 \x01(\x04R\adeleted\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"W\n" +
 	"\x17DeleteBucketTypeRequest\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x1b\n" +
 	"\twith_keys\x18\x02 \x01(\bR\bwithKeys\"7\n" +
 	"\x18DeleteBucketTypeResponse\x12\x1b\n" +
-	"\twaits_for\x18\x01 \x03(\tR\bwaitsFor2\xc3\x01\n" +
+	"\twaits_for\x18\x01 \x03(\tR\bwaitsFor2\x9c\x02\n" +
 	"\x05Drops\x12S\n" +
 	"\n" +
 	"DropBucket\x12\x1b.ringd.v1.DropBucketRequest\x1a\x1c.ringd.v1.DropBucketResponse\"\n" +
-	"\x82\x90\x1c\x06\b\x04\x10\x02(\x01\x12e\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x02(\x01\x12W\n" +
+	"\fDeletePrefix\x12\x1d.ringd.v1.DeletePrefixRequest\x1a\x1e.ringd.v1.DeletePrefixResponse\"\b\x82\x90\x1c\x04\b\x02\x10\x02\x12e\n" +
 	"\x10DeleteBucketType\x12!.ringd.v1.DeleteBucketTypeRequest\x1a\".ringd.v1.DeleteBucketTypeResponse\"\n" +
 	"\x82\x90\x1c\x06\b\x04\x10\x01(\x01B-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
 
@@ -242,20 +376,24 @@ func file_ringd_v1_drops_proto_rawDescGZIP() []byte {
 	return file_ringd_v1_drops_proto_rawDescData
 }
 
-var file_ringd_v1_drops_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_ringd_v1_drops_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_ringd_v1_drops_proto_goTypes = []any{
 	(*DropBucketRequest)(nil),        // 0: ringd.v1.DropBucketRequest
 	(*DropBucketResponse)(nil),       // 1: ringd.v1.DropBucketResponse
-	(*DeleteBucketTypeRequest)(nil),  // 2: ringd.v1.DeleteBucketTypeRequest
-	(*DeleteBucketTypeResponse)(nil), // 3: ringd.v1.DeleteBucketTypeResponse
+	(*DeletePrefixRequest)(nil),      // 2: ringd.v1.DeletePrefixRequest
+	(*DeletePrefixResponse)(nil),     // 3: ringd.v1.DeletePrefixResponse
+	(*DeleteBucketTypeRequest)(nil),  // 4: ringd.v1.DeleteBucketTypeRequest
+	(*DeleteBucketTypeResponse)(nil), // 5: ringd.v1.DeleteBucketTypeResponse
 }
 var file_ringd_v1_drops_proto_depIdxs = []int32{
 	0, // 0: ringd.v1.Drops.DropBucket:input_type -> ringd.v1.DropBucketRequest
-	2, // 1: ringd.v1.Drops.DeleteBucketType:input_type -> ringd.v1.DeleteBucketTypeRequest
-	1, // 2: ringd.v1.Drops.DropBucket:output_type -> ringd.v1.DropBucketResponse
-	3, // 3: ringd.v1.Drops.DeleteBucketType:output_type -> ringd.v1.DeleteBucketTypeResponse
-	2, // [2:4] is the sub-list for method output_type
-	0, // [0:2] is the sub-list for method input_type
+	2, // 1: ringd.v1.Drops.DeletePrefix:input_type -> ringd.v1.DeletePrefixRequest
+	4, // 2: ringd.v1.Drops.DeleteBucketType:input_type -> ringd.v1.DeleteBucketTypeRequest
+	1, // 3: ringd.v1.Drops.DropBucket:output_type -> ringd.v1.DropBucketResponse
+	3, // 4: ringd.v1.Drops.DeletePrefix:output_type -> ringd.v1.DeletePrefixResponse
+	5, // 5: ringd.v1.Drops.DeleteBucketType:output_type -> ringd.v1.DeleteBucketTypeResponse
+	3, // [3:6] is the sub-list for method output_type
+	0, // [0:3] is the sub-list for method input_type
 	0, // [0:0] is the sub-list for extension type_name
 	0, // [0:0] is the sub-list for extension extendee
 	0, // [0:0] is the sub-list for field type_name
@@ -273,7 +411,7 @@ func file_ringd_v1_drops_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_drops_proto_rawDesc), len(file_ringd_v1_drops_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

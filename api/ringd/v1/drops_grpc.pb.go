@@ -20,6 +20,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	Drops_DropBucket_FullMethodName       = "/ringd.v1.Drops/DropBucket"
+	Drops_DeletePrefix_FullMethodName     = "/ringd.v1.Drops/DeletePrefix"
 	Drops_DeleteBucketType_FullMethodName = "/ringd.v1.Drops/DeleteBucketType"
 )
 
@@ -27,11 +28,15 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Drops removes whole buckets and bucket types. Only a backup brings them back. Errors are those of KV.
+// Drops removes whole prefixes, buckets and bucket types. Only a backup brings them back. Errors are those of KV.
 type DropsClient interface {
 	// DropBucket removes all keys of a bucket, and returns when that is done. It needs a majority of the owners of every
 	// partition. Keys that are written meanwhile may stay or go. After an error, some keys may be gone: call it again.
 	DropBucket(ctx context.Context, in *DropBucketRequest, opts ...grpc.CallOption) (*DropBucketResponse, error)
+	// DeletePrefix deletes the keys that begin with a prefix, each by itself. Many keys take several calls. It also needs the
+	// grants to list and to read, and a majority of the keys' owners. Keys that are written meanwhile may stay or go. After an
+	// error, some keys may be gone: call it again. A member of release 0.8 refuses it with UNIMPLEMENTED.
+	DeletePrefix(ctx context.Context, in *DeletePrefixRequest, opts ...grpc.CallOption) (*DeletePrefixResponse, error)
 	// DeleteBucketType deletes a bucket type at once. The members remove its keys in the background, and the call waits a few
 	// seconds for that. Until they are done, Admin.CreateBucketType refuses the name.
 	DeleteBucketType(ctx context.Context, in *DeleteBucketTypeRequest, opts ...grpc.CallOption) (*DeleteBucketTypeResponse, error)
@@ -55,6 +60,16 @@ func (c *dropsClient) DropBucket(ctx context.Context, in *DropBucketRequest, opt
 	return out, nil
 }
 
+func (c *dropsClient) DeletePrefix(ctx context.Context, in *DeletePrefixRequest, opts ...grpc.CallOption) (*DeletePrefixResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeletePrefixResponse)
+	err := c.cc.Invoke(ctx, Drops_DeletePrefix_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *dropsClient) DeleteBucketType(ctx context.Context, in *DeleteBucketTypeRequest, opts ...grpc.CallOption) (*DeleteBucketTypeResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DeleteBucketTypeResponse)
@@ -69,11 +84,15 @@ func (c *dropsClient) DeleteBucketType(ctx context.Context, in *DeleteBucketType
 // All implementations must embed UnimplementedDropsServer
 // for forward compatibility.
 //
-// Drops removes whole buckets and bucket types. Only a backup brings them back. Errors are those of KV.
+// Drops removes whole prefixes, buckets and bucket types. Only a backup brings them back. Errors are those of KV.
 type DropsServer interface {
 	// DropBucket removes all keys of a bucket, and returns when that is done. It needs a majority of the owners of every
 	// partition. Keys that are written meanwhile may stay or go. After an error, some keys may be gone: call it again.
 	DropBucket(context.Context, *DropBucketRequest) (*DropBucketResponse, error)
+	// DeletePrefix deletes the keys that begin with a prefix, each by itself. Many keys take several calls. It also needs the
+	// grants to list and to read, and a majority of the keys' owners. Keys that are written meanwhile may stay or go. After an
+	// error, some keys may be gone: call it again. A member of release 0.8 refuses it with UNIMPLEMENTED.
+	DeletePrefix(context.Context, *DeletePrefixRequest) (*DeletePrefixResponse, error)
 	// DeleteBucketType deletes a bucket type at once. The members remove its keys in the background, and the call waits a few
 	// seconds for that. Until they are done, Admin.CreateBucketType refuses the name.
 	DeleteBucketType(context.Context, *DeleteBucketTypeRequest) (*DeleteBucketTypeResponse, error)
@@ -89,6 +108,9 @@ type UnimplementedDropsServer struct{}
 
 func (UnimplementedDropsServer) DropBucket(context.Context, *DropBucketRequest) (*DropBucketResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DropBucket not implemented")
+}
+func (UnimplementedDropsServer) DeletePrefix(context.Context, *DeletePrefixRequest) (*DeletePrefixResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeletePrefix not implemented")
 }
 func (UnimplementedDropsServer) DeleteBucketType(context.Context, *DeleteBucketTypeRequest) (*DeleteBucketTypeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteBucketType not implemented")
@@ -132,6 +154,24 @@ func _Drops_DropBucket_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Drops_DeletePrefix_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeletePrefixRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DropsServer).DeletePrefix(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Drops_DeletePrefix_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DropsServer).DeletePrefix(ctx, req.(*DeletePrefixRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Drops_DeleteBucketType_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DeleteBucketTypeRequest)
 	if err := dec(in); err != nil {
@@ -160,6 +200,10 @@ var Drops_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DropBucket",
 			Handler:    _Drops_DropBucket_Handler,
+		},
+		{
+			MethodName: "DeletePrefix",
+			Handler:    _Drops_DeletePrefix_Handler,
 		},
 		{
 			MethodName: "DeleteBucketType",

@@ -9,10 +9,14 @@ import (
 )
 
 // Size is how much a request or a page has read or written.
-type Size struct{ Records, Bytes int }
+type Size struct {
+	Records, Bytes int
+	// Writes counts the keys that a page has changed. Each costs as much as a request.
+	Writes int
+}
 
 // Work returns the cost of a request or a page of this size.
-func (s Size) Work() int { return admission.Work(s.Records, s.Bytes) }
+func (s Size) Work() int { return max(admission.Work(s.Records, s.Bytes), s.Writes) }
 
 // NamedWork is like Work, for a request that names its keys. Each of them counts as a request.
 func (s Size) NamedWork() int { return max(s.Work(), s.Records) }

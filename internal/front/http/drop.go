@@ -18,6 +18,17 @@ var dropRoutes = []route{
 		responses: []responseSpec{{status: http.StatusNoContent, doc: "The keys are gone."}},
 	},
 	{
+		id:        "deletePrefix",
+		summary:   "Delete the keys that begin with a prefix",
+		method:    http.MethodPost,
+		path:      "buckets/{bucket}/delete-prefix",
+		typed:     true,
+		writes:    true,
+		params:    []*param{paramDeletedPrefix, paramCursor},
+		serve:     deletePrefix,
+		responses: []responseSpec{{status: http.StatusOK, doc: "Some keys are deleted, or all.", content: deletedPrefix{}}},
+	},
+	{
 		id:        "deleteBucketType",
 		summary:   "Delete a bucket type",
 		method:    http.MethodPost,
@@ -28,6 +39,10 @@ var dropRoutes = []route{
 		serve:     deleteBucketType,
 		responses: []responseSpec{{status: http.StatusOK, doc: "The type is deleted.", content: deletedType{}}},
 	},
+}
+
+var paramDeletedPrefix = &param{
+	name: paramPrefix.name, schema: text, required: true, doc: "What the keys begin with.", set: paramPrefix.set,
 }
 
 var paramWithKeys = &param{
@@ -46,6 +61,24 @@ func dropBucket(x *requestState) error {
 		x.sendStatus(http.StatusNoContent)
 	}
 	return err
+}
+
+type deletedPrefix struct {
+	Deleted uint64 `json:"deleted" doc:"How many keys this request has deleted."`
+	Cursor  string `json:"cursor,omitempty" doc:"Keys may be left until an answer has none: send the request again with it."`
+}
+
+func deletePrefix(x *requestState) error {
+	got, err := do[*ringdv1.DeletePrefixResponse](x, &ringdv1.DeletePrefixRequest{
+		BucketType: x.names.bucketType,
+		Bucket:     []byte(x.names.bucket),
+		Prefix:     x.options.prefix,
+		Cursor:     x.options.cursor,
+	})
+	if err != nil {
+		return err
+	}
+	return x.sendJSON(http.StatusOK, deletedPrefix{got.Deleted, cursorText(got.Cursor)})
 }
 
 type deletedType struct {

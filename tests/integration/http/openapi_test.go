@@ -68,7 +68,7 @@ func operationIDs() []string {
 	ids = append(ids, "batchDelete", "batchDeleteOfType", "insertKey", "insertKeyOfType")
 	for id := range strings.FieldsSeq(`getKey headKey putKey deleteKey expireKey batchGet batchPut listKeys listBuckets fetchData updateData
 		increment acquireLock renewLock releaseLock getLock followBucket resumeBucket followAllBuckets resumeAllBuckets listRange countKeys
-		query countMatches getIndexProgress dropBucket deleteBucketType`) {
+		query countMatches getIndexProgress dropBucket deletePrefix deleteBucketType`) {
 		ids = append(ids, id, id+"OfType")
 	}
 	for _, id := range []string{"pollGroup", "renewReader", "leaveGroup", "deleteGroup"} {

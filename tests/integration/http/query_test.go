@@ -37,3 +37,35 @@ func TestQueriesAndDrops(t *testing.T) {
 	send(t, "POST "+bucket+"/drop", "").is(204)
 	send(t, query, "").isExactly(200, `{"items":[]}`)
 }
+
+func TestCompoundQueries(t *testing.T) {
+	bucket := "/v1/types/compound/buckets/" + fresh()
+	for key, value := range map[string]string{"a": `{"a":{"b":1},"n":10}`, "b": `{"a":{"b":[1,""]},"n":9}`, "c": `{"n":1}`} {
+		send(t, "PUT "+bucket+"/keys/"+key, value, "Ringd-Metadata: m=x").is(204)
+	}
+	const index = "?index=a.b,meta:m,n&where.meta:m=x"
+	query := "GET " + bucket + "/query" + index
+	send(t, query+"&where.a.b=1", "").isExactly(200, `{"items":[{"key":"b","term":9},{"key":"a","term":10}]}`)
+	send(t, query+"&where.a.b=", "").isExactly(200, `{"items":[{"key":"b","term":9}]}`)
+	send(t, "GET "+bucket+"/query/count"+index+"&where.a.b=1.0&after=9", "").isExactly(200, `{"matches":1}`)
+
+	send(t, query, "").is(400, `lacks the field \"a.b\"`)
+	send(t, query+"&where.a.b=1&where.a.b=2", "").is(400, "give it once")
+	send(t, query+"&where=a.b", "").is(400, "where.FIELD=VALUE")
+	send(t, "GET "+bucket+"/query?index=n&where.a.b=1", "").is(400, `has the field \"a.b\"`)
+	send(t, "GET "+bucket+"/range?where.a.b=1", "").is(400, "not supported")
+}
+
+func TestDeletePrefix(t *testing.T) {
+	bucket := "/v1/buckets/" + fresh()
+	for _, key := range []string{"a", "a/1", "a/2", "b"} {
+		send(t, "PUT "+bucket+"/keys/"+key, "v").is(204)
+	}
+	deletion := "POST " + bucket + "/delete-prefix"
+	send(t, deletion, "").is(400, "prefix: is empty")
+	send(t, deletion+"?prefix=", "").is(400, "prefix: is empty")
+	for answer := send(t, deletion+"?prefix=a/", ""); strings.Contains(answer.is(200, `"deleted"`).body, "cursor"); {
+		answer = send(t, deletion+"?prefix=a/&cursor="+answer.field("cursor"), "")
+	}
+	send(t, "GET "+bucket+"/range", "").isExactly(200, `{"items":[{"key":"a"},{"key":"b"}]}`)
+}

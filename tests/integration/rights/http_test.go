@@ -37,6 +37,7 @@ var httpRequests = map[string]httpRequest{
 	"Queries.CountMatches":   {method: "GET", path: bucketPath + "/query/count?index=city"},
 	"Indexes.IndexProgress":  {method: "GET", path: "/v1/index-progress?index=city"},
 	"Drops.DropBucket":       {method: "POST", path: bucketPath + "/drop"},
+	"Drops.DeletePrefix":     {method: "POST", path: bucketPath + "/delete-prefix?prefix=p"},
 	"Drops.DeleteBucketType": {method: "POST", path: "/v1/types/default/delete"},
 	"KV.ListBuckets":         {method: "GET", path: "/v1/buckets"},
 	"Values.Overwrite":       {method: "PUT", path: bucketPath + "/keys/k"},

@@ -52,6 +52,26 @@ func TestBucketDelete(t *testing.T) {
 	s.fails(exit.Usage, "--workers 0", "bucket", "delete", "b", "--yes", "--workers", "0")
 }
 
+func TestBucketDeletePrefix(t *testing.T) {
+	s := filled(t, 50)
+	s.fails(exit.Usage, "empty", "bucket", "delete", "b", "--yes", "--prefix", "")
+	s.fails(exit.Usage, "--workers", "bucket", "delete", "b", "--yes", "--prefix", "k", "--workers", "2")
+	s.fails(exit.Usage, "--yes", "bucket", "delete", "b", "--prefix", "k")
+	if out := s.ok("bucket", "delete", "b", "--yes", "--prefix", "k001"); !strings.Contains(out, "10 keys of b deleted, 0 failed; in ") {
+		t.Errorf("it printed %s", out)
+	}
+	if doc := parse(t, s.ok("bucket", "delete", "Yg==", "--base64", "--yes", "--prefix", "azAwMg==", "-o", "json")); doc["deleted"] != 10.0 || doc["complete"] != true {
+		t.Errorf("in base64: %v", doc)
+	}
+	s.terminal, s.in = true, strings.NewReader("n\n")
+	if _, _, asked := s.run("bucket", "delete", "b", "--prefix", "k"); !strings.Contains(asked, "Delete the keys with the prefix k of bucket b ") {
+		t.Errorf("it asked\n%s", asked)
+	}
+	if n := s.member.keys("b"); n != 30 {
+		t.Errorf("%d keys are left", n)
+	}
+}
+
 func TestBucketDeleteAsks(t *testing.T) {
 	for answer, deletes := range map[string]bool{"y\n": true, "n\n": false, "": false} {
 		t.Run("answer "+strings.TrimSpace(answer), func(t *testing.T) {

@@ -2,7 +2,7 @@
 //
 // Keys are listed page by page. Each key is read, and then the values that were read are deleted.
 // Deleted keys no longer appear in the listing, so rerunning an interrupted deletion continues where
-// it stopped.
+// it stopped. The members do the same for a prefix: see [RunPrefix].
 package deleting
 
 import (

@@ -21,7 +21,7 @@ import (
 func bucketCommand(ctl *cli.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bucket",
-		Short: "Delete all keys of a bucket",
+		Short: "Delete all keys of a bucket, or those with a prefix",
 		Long: `A bucket is a namespace of keys. It exists as long as it holds a key, and need not
 be created. "ringctl buckets" lists the buckets.`,
 		Example: `  ringctl bucket drop carts`,
@@ -32,6 +32,7 @@ be created. "ringctl buckets" lists the buckets.`,
 // bucketDeleteFlags are the flags of "ringctl bucket delete".
 type bucketDeleteFlags struct {
 	key      cli.KeyFlags
+	prefix   string
 	yes      bool
 	workers  int
 	retryFor time.Duration
@@ -51,6 +52,9 @@ changes stay. Keys that are created in the meantime may be deleted or not. Value
 come back only from a backup: see "ringctl backup" and "ringctl restore". If
 nobody writes to the bucket, "ringctl bucket drop" is much faster.
 
+With --prefix, it deletes only the keys that begin with it, such as one tenant's. The
+members then do the work, and count only the deleted keys.
+
 It may be interrupted: the same command continues with the keys that are left. It
 stops by itself when members have been down for --retry-for. If a key can't be
 deleted the others continue, and the exit code is 1.
@@ -60,6 +64,7 @@ Where it can't ask, because the input is not a terminal, it needs --yes. With
 meanwhile), failed, bytes, seconds, per_second, complete, failures.`,
 		Example: `  ringctl bucket delete carts
   ringctl bucket delete sessions --bucket-type cache --yes
+  ringctl bucket delete users --prefix acme/
   ringctl bucket delete carts --yes -o json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -67,17 +72,36 @@ meanwhile), failed, bytes, seconds, per_second, complete, failures.`,
 			if err != nil {
 				return err
 			}
+			if err := f.readPrefix(cmd); err != nil {
+				return err
+			}
 			return runBucketDelete(ctl, cmd, f, bucket)
 		},
 	}
 	flags := cmd.Flags()
 	f.key.Define(ctl, cmd)
+	flags.StringVar(&f.prefix, "prefix", "", "delete only the keys that begin with this")
 	flags.BoolVar(&f.yes, "yes", false, "don't ask")
 	flags.IntVar(&f.workers, "workers", deleting.DefaultWorkers,
 		"keys to delete concurrently; more are faster, but slow down other clients")
 	flags.DurationVar(&f.retryFor, "retry-for", retry.DefaultRetryFor, "how long to try while members are down")
 	flags.BoolVarP(&f.quiet, "quiet", "q", false, "no progress on stderr")
 	return cmd
+}
+
+// readPrefix checks --prefix, and decodes it if --base64 is set.
+func (f *bucketDeleteFlags) readPrefix(cmd *cobra.Command) (err error) {
+	if !cmd.Flags().Changed("prefix") {
+		return nil
+	}
+	if cmd.Flags().Changed("workers") {
+		return exit.Usagef("--workers does not apply to --prefix, whose keys the members delete")
+	}
+	f.prefix, err = f.key.Name("--prefix", f.prefix)
+	if err == nil && f.prefix == "" {
+		return exit.Usagef("--prefix is empty: give it a value, or leave it out to delete all keys")
+	}
+	return err
 }
 
 func runBucketDelete(ctl *cli.Session, cmd *cobra.Command, f bucketDeleteFlags, bucket string) error {
@@ -90,7 +114,7 @@ func runBucketDelete(ctl *cli.Session, cmd *cobra.Command, f bucketDeleteFlags, 
 		return err
 	}
 	defer c.Close()
-	bucketType, err := confirmBucket(ctx, ctl, c, f.key.BucketType, bucket, f.yes)
+	bucketType, err := confirmBucket(ctx, ctl, c, f.key.BucketType, bucket, f.prefix, f.yes)
 	if err != nil {
 		return err
 	}
@@ -104,21 +128,34 @@ func runBucketDelete(ctl *cli.Session, cmd *cobra.Command, f bucketDeleteFlags, 
 	if !f.quiet {
 		config.Progress = progress.New(ctl.Err, ctl.ErrTerminal, "deleted", func() (int64, int64) { return 0, 0 })
 	}
-	report := deleting.Run(ctx, config)
+	var report deleting.Report
+	if f.prefix == "" {
+		report = deleting.Run(ctx, config)
+	} else {
+		report = deleting.RunPrefix(ctx, c, &ringdv1.DeletePrefixRequest{
+			BucketType: f.key.BucketType,
+			Bucket:     []byte(bucket),
+			Prefix:     []byte(f.prefix),
+		}, config)
+	}
 	config.Progress.Close()
 	return reportDeleted(ctl, bucket, report)
 }
 
-// confirmBucket asks whether to delete all keys of a bucket, and returns its type.
+// confirmBucket asks whether to delete the keys of a bucket that begin with prefix, and returns the bucket's type.
 func confirmBucket(
-	ctx context.Context, ctl *cli.Session, c *client.Client, bucketType, bucket string, yes bool,
+	ctx context.Context, ctl *cli.Session, c *client.Client, bucketType, bucket, prefix string, yes bool,
 ) (*ringdv1.BucketType, error) {
 	cluster, t, err := cli.Target(ctx, c, bucketType)
 	if err != nil {
 		return nil, err
 	}
-	what := fmt.Sprintf("all keys of bucket %s (bucket type %s) in cluster %s",
-		printing.Name(bucket), bucketType, cluster)
+	keys := "all keys"
+	if prefix != "" {
+		keys = "the keys with the prefix " + printing.Name(prefix)
+	}
+	what := fmt.Sprintf("%s of bucket %s (bucket type %s) in cluster %s",
+		keys, printing.Name(bucket), bucketType, cluster)
 	if t.GetShared() {
 		what += " and at all sites that get its writes"
 	}
@@ -179,7 +216,11 @@ func printDeleted(ctl *cli.Session, bucket string, r deleting.Report) error {
 	if r.Gone > 0 {
 		more += fmt.Sprintf(", %d gone meanwhile", r.Gone)
 	}
-	_, err := fmt.Fprintf(ctl.Out, "%d keys of %s deleted, %d failed%s; %s in %.1f s, %.0f/s\n",
-		r.Deleted, printing.Name(bucket), r.Failed, more, progress.Bytes(r.Bytes), r.Elapsed.Seconds(), rate)
+	size := progress.Bytes(r.Bytes) + " "
+	if r.Bytes == 0 && r.Deleted > 0 { // the size is unknown for a prefix, and for data types
+		size = ""
+	}
+	_, err := fmt.Fprintf(ctl.Out, "%d keys of %s deleted, %d failed%s; %sin %.1f s, %.0f/s\n",
+		r.Deleted, printing.Name(bucket), r.Failed, more, size, r.Elapsed.Seconds(), rate)
 	return err
 }

@@ -39,7 +39,7 @@ it again. Where it can't ask, because the input is not a terminal, it needs --ye
 				return err
 			}
 			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
-				if _, err := confirmBucket(ctx, ctl, c, key.BucketType, bucket, yes); err != nil {
+				if _, err := confirmBucket(ctx, ctl, c, key.BucketType, bucket, "", yes); err != nil {
 					return err
 				}
 				b := c.BucketType(key.BucketType).Bucket(bucket)
