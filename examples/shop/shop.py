@@ -28,8 +28,8 @@ class Shop:
     def set_up(self) -> None:
         """Creates the bucket types and indexes. Every process may do so when it starts, also beside an older version."""
         self._client.declare_type("shop-stock", strict=True)
-        self._client.declare_type("shop-orders", strict=True, feed=True, indexes=["customer", "item"])
-        self._client.wait_for_index("shop-orders", "item")  # the first version lacked it, so members may have to build it
+        self._client.declare_type("shop-orders", strict=True, feed=True, indexes=["customer", "item,quantity"])
+        self._client.wait_for_index("shop-orders", "item,quantity")  # the first version lacked it, so members may build it now
 
     def in_stock(self, item: str) -> int:
         return self._stock.get(item) or 0
@@ -60,7 +60,11 @@ class Shop:
         return {found.key: Order(**found.value) for found in page.items if found.value}, page.cursor
 
     def times_ordered(self, item: str) -> int:
-        return self._orders.count_matches("item", equal=item)
+        return self._orders.count_matches("item,quantity", where={"item": item})
+
+    def largest_orders(self, item: str, limit: int) -> list[Order]:
+        largest = self._orders.query("item,quantity", where={"item": item}, reverse=True, limit=limit)
+        return [Order(**found.value) for found in largest if found.value]
 
     def pack_orders(self, packer: str, pack: Callable[[str, Order], None], done: Callable[[], bool]) -> None:
         """Calls pack for orders as they come, until done(). All packers share the orders, and one may come twice."""

@@ -195,6 +195,45 @@ class Applications(Case):
         self.assertRaises(ringd.MaybeApplied, self.bucket().drop)
         self.assertEqual(len(self.network.seen("POST")), 1)
 
+    def test_compound_index(self) -> None:
+        bucket, index = self.bucket("compound"), "tenant,active,age"
+        users = [("a&b", True, 30), ("a&b", True, 9), ("a&b", False, 20), (7, True, 20), ("a&b", True, 41)]
+        bucket.put_many([(str(i), dict(zip(index.split(","), user))) for i, user in enumerate(users)])
+        where = {"active": True, "tenant": "a&b"}
+        self.assertEqual([entry.key for entry in bucket.query(index, where=where, reverse=True)], ["4", "0", "1"])
+        self.assertEqual([entry.key for entry in bucket.query(index, where={"tenant": 7, "active": True})], ["3"])
+        self.assertEqual(bucket.count_matches(index, where=where, gte=10), 2)
+        cursor = bucket.query_page(index, where=where, limit=2).cursor
+        page = bucket.query_page(index, where=where, cursor=cursor)
+        self.assertEqual([entry.key for entry in (page["items"] if isinstance(page, dict) else page.items)], ["4"])
+        other = where | {"tenant": 7}
+        self.assertRaisesRegex(ringd.InvalidRequest, "cursor", bucket.query_page, index, where=other, cursor=cursor)
+        self.assertRaisesRegex(ringd.InvalidRequest, "pass a number", bucket.count_matches, index, where=where, gte="18")
+        two_lists = {"tenant": [1, 2], "active": True, "age": [1, 2]}
+        self.assertRaisesRegex(ringd.InvalidRequest, "only one field", bucket.put, "k", two_lists)
+
+    def test_delete_prefix(self) -> None:
+        for type in "default", "strict":
+            bucket = self.bucket(type)
+            bucket.put_many([(key, 1) for key in ("a", "a&", "a&/1", "a&/2", "b")])
+            self.assertEqual((bucket.delete_prefix("a&"), bucket.delete_prefix(b"a&")), (3, 0))
+            self.assertEqual(list(bucket.keys()), ["a", "b"])
+
+    def test_delete_prefix_follows_its_cursor(self) -> None:
+        def first_part(exchange: Exchange) -> None:
+            exchange.reply(200, {"deleted": 5, "cursor": "next"})
+
+        self.network.plan("POST", first_part, lambda exchange: exchange.reply(200, {"deleted": 2}))
+        self.assertEqual(self.bucket().delete_prefix("a"), 7)
+        self.assertIn("cursor=next", self.network.seen("POST")[1].head)
+        self.network.plan("POST", first_part)  # a member refuses that cursor
+        self.assertRaisesRegex(ringd.MaybeApplied, "5 keys were deleted.*cursor", self.bucket().delete_prefix, "a")
+
+    def test_delete_prefix_is_not_repeated(self) -> None:
+        self.network.plan("POST", lose_answer)
+        self.assertRaises(ringd.MaybeApplied, self.bucket().delete_prefix, "a")
+        self.assertEqual(len(self.network.seen("POST")), 1)
+
     def test_ping(self) -> None:
         self.db.ping()
         self.network.frozen = set(self.cluster.addresses)

@@ -65,7 +65,7 @@ PAGE = {"reverse": FLAG, "limit": WHOLE, "cursor": TEXT.or_none()}
 RANGE = dict.fromkeys(["prefix", "start", "after", "end"], FILTER)
 TERMS = {
     "equal": Kind(BOUND.allowed + " empty list"), "prefix": FILTER, **dict.fromkeys(["gte", "gt", "lte", "lt"], BOUND),
-    "as_text": FLAG, "key_prefix": FILTER,
+    "as_text": FLAG, "key_prefix": FILTER, "where": Kind("dict"),
 }
 TYPE_OPTIONS = {
     **dict.fromkeys(["strict", "ordered", "feed", "sloppy", "last_write_wins", "repair_blocking", "disable_wins"], FLAG),
@@ -131,6 +131,7 @@ METHODS: dict[str, dict[str, Method]] = {
         "count": Method({}, {"prefix": FILTER, "estimate": FLAG, "timeout": TIMEOUT}),
         "count_matches": Method({"index": TEXT}, TERMS | {"timeout": TIMEOUT}),
         "drop": Method({}, {"timeout": TIMEOUT}),
+        "delete_prefix": Method({"prefix": FILTER}, {"timeout": TIMEOUT}),
         "changes": Method({}, {
             "position": TEXT.or_none(), "from_now": FLAG, "follow": FLAG, "collection": FILTER,
             "on_position": FUNCTION.or_none(),
@@ -249,6 +250,25 @@ class Arguments(Case):
         for method, *arguments in calls:
             for slip in None, "":
                 self.assertRaisesRegex(REFUSED, "prefix is .*leave it out", method, *arguments, prefix=slip)
+
+    def test_missing_leading_value_never_widens_a_query(self) -> None:
+        bucket, index = self.bucket("compound"), "tenant,active,age"
+        bucket.put("k", {"tenant": "acme", "active": True, "age": 1})
+        slips: list[Any] = [None, {}, {"tenant": None, "active": True}, {"tenant": ["acme"], "active": True}]
+        for query in lambda *args, **options: list(bucket.query(*args, **options)), bucket.query_page, bucket.count_matches:
+            for slip in slips:
+                self.assertRaisesRegex(REFUSED, "where", query, index, where=slip)
+            self.assertRaisesRegex(ringd.InvalidRequest, 'lacks the field "tenant"', query, index)
+            self.assertRaisesRegex(ringd.InvalidRequest, 'lacks the field "tenant"', query, index, where={"active": True})
+            self.assertRaisesRegex(ringd.InvalidRequest, "where", query, "age", where={"tenant": "other"})
+        self.assertEqual(bucket.count_matches(index, where={"tenant": "", "active": True}), 0)
+
+    def test_missing_prefix_deletes_nothing(self) -> None:
+        bucket = self.bucket()
+        bucket.put("k", 1)
+        for slip in None, "", b"":
+            self.assertRaisesRegex(REFUSED, "prefix", bucket.delete_prefix, slip)
+        self.assertEqual(bucket.get("k"), 1)
 
     def test_missing_condition_deletes_or_overwrites_nothing(self) -> None:
         bucket = self.bucket("strict")

@@ -16,6 +16,7 @@ TYPES: dict[str, dict[str, Any]] = {
     "strict": {"strict": True},
     "lww": {"last_write_wins": True},
     "watched": {"feed": True, "indexes": ["age"]},
+    "compound": {"indexes": ["age", "tenant,active,age"]},
     "strict-watched": {"strict": True, "feed": True},
     "expiring-counter": {"data": "counter", "ttl": 3600},
     **{data: {"data": data} for data in ["counter", "set", "map", "register", "flag", "hll"]},

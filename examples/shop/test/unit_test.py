@@ -30,6 +30,14 @@ def test_orders_come_in_pages_and_the_newest_first(shop: Shop) -> None:
     assert (len(first), [*first, *second], end) == (ORDERS_PER_PAGE, sorted(ids, reverse=True), None)
 
 
+def test_largest_orders_of_an_item(shop: Shop) -> None:
+    orders = [Order("alice", "milk", 2), Order("bob", "milk", 10), Order("bob", "eggs", 12), Order("carol", "milk", 9)]
+    for order in orders:
+        shop.restock(order.item, order.quantity)
+        shop.buy(order)
+    assert shop.largest_orders("milk", 2) == [orders[1], orders[3]]
+
+
 def test_upgrade_indexes_the_old_orders(ringd_client: Client) -> None:
     def start_first_version() -> None:
         ringd_client.declare_type("shop-orders", strict=True, feed=True, indexes=["customer"])

@@ -171,6 +171,7 @@ _CHECKS: dict[str, Check] = {
     "bucket": _object_with("a bucket", "put_many"),
     "by": _kind("an int", int),
     "codec": _object_with("a Codec", "content_type"),
+    "delete_prefix.prefix": _kind("a str or bytes that is not empty", str, bytes, bytearray, allows=len),
     "elements": _list_of(_KEY),
     "equal": _not_none(_one_or_list_of(_TERM), "no such filter"),
     "expire.ttl": _TTL,
@@ -191,6 +192,7 @@ _CHECKS: dict[str, Check] = {
     "timeout": _optional(_kind("a number of seconds above 0", Real, allows=lambda seconds: seconds > 0)),
     "ttl": _optional(_TTL),
     "wait": _kind("a number of seconds, or math.inf", Real, allows=lambda seconds: not math.isnan(seconds)),
+    "where": _not_empty(_mapping_of(_TERM), "an index of one field"),
 }
 
 # The parameters of a Patch's methods, some of which have a name with another meaning above.

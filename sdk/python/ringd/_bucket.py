@@ -17,7 +17,7 @@ from ._call import Call, Request
 from ._data_types import Counter, Flag, HyperLogLog, Map, Register, Set
 from ._encoding import Key, V, expiry_fields, text_field, to_base64
 from ._entries import Change, Entry, Page, Written
-from ._errors import ConditionFailed, Conflict, RingdError
+from ._errors import ConditionFailed, Conflict, MaybeApplied, RingdError
 from ._group import Group
 from ._json import to_json
 from ._lock import AsyncLock, Lock
@@ -224,15 +224,16 @@ class BaseBucket(Driven[D], Generic[D, V]):
 
     @iteration
     def query(
-        self, index: str, *, equal: Term | Sequence[Term] = OMITTED, prefix: str = OMITTED, gte: Term = OMITTED,
-        gt: Term = OMITTED, lte: Term = OMITTED, lt: Term = OMITTED, as_text: bool = OMITTED,
+        self, index: str, *, where: Mapping[str, Term] = OMITTED, equal: Term | Sequence[Term] = OMITTED, prefix: str = OMITTED,
+        gte: Term = OMITTED, gt: Term = OMITTED, lte: Term = OMITTED, lt: Term = OMITTED, as_text: bool = OMITTED,
         key_prefix: Key = OMITTED, reverse: bool = False, limit: int | None = None,
     ) -> Items[Entry[V]]:
         """Iterates over the keys whose indexed field matches, once for each matching term.
 
         Bounds are compared as texts if one is a str, and otherwise as numbers. as_text overrides that.
+        For a compound index, where has a value for each field except the last, to which the conditions apply.
         """
-        condition = query_parameters(index, equal, prefix, gte, gt, lte, lt, as_text, key_prefix)
+        condition = query_parameters(index, where, equal, prefix, gte, gt, lte, lt, as_text, key_prefix)
         request = yield from with_comparison(self._scope, self._listing("query", reverse=reverse, values=True, **condition))
         yield from self._scope.pages(request, "items", self._scope.entry, 0 if equal == [] else limit)
 
@@ -256,12 +257,12 @@ class BaseBucket(Driven[D], Generic[D, V]):
 
     @operation
     def query_page(
-        self, index: str, *, equal: Term | Sequence[Term] = OMITTED, prefix: str = OMITTED, gte: Term = OMITTED,
-        gt: Term = OMITTED, lte: Term = OMITTED, lt: Term = OMITTED, as_text: bool = OMITTED,
+        self, index: str, *, where: Mapping[str, Term] = OMITTED, equal: Term | Sequence[Term] = OMITTED, prefix: str = OMITTED,
+        gte: Term = OMITTED, gt: Term = OMITTED, lte: Term = OMITTED, lt: Term = OMITTED, as_text: bool = OMITTED,
         key_prefix: Key = OMITTED, reverse: bool = False, limit: int = PAGE_DEFAULT, cursor: str | None = None,
     ) -> Steps[Page[Entry[V]]]:
         """Returns a page of what query would yield: the first, or the one at a cursor."""
-        condition = query_parameters(index, equal, prefix, gte, gt, lte, lt, as_text, key_prefix)
+        condition = query_parameters(index, where, equal, prefix, gte, gt, lte, lt, as_text, key_prefix)
         request = yield from with_comparison(self._scope, self._listing("query", reverse=reverse, values=True, **condition))
         return (yield from self._scope.page(request, "items", self._scope.entry, 0 if equal == [] else limit, cursor))
 
@@ -273,14 +274,14 @@ class BaseBucket(Driven[D], Generic[D, V]):
 
     @operation
     def count_matches(
-        self, index: str, *, equal: Term | Sequence[Term] = OMITTED, prefix: str = OMITTED, gte: Term = OMITTED,
-        gt: Term = OMITTED, lte: Term = OMITTED, lt: Term = OMITTED, as_text: bool = OMITTED,
+        self, index: str, *, where: Mapping[str, Term] = OMITTED, equal: Term | Sequence[Term] = OMITTED, prefix: str = OMITTED,
+        gte: Term = OMITTED, gt: Term = OMITTED, lte: Term = OMITTED, lt: Term = OMITTED, as_text: bool = OMITTED,
         key_prefix: Key = OMITTED, timeout: float | None = None,
     ) -> Steps[int]:
         """Returns how many entries query would yield."""
         if equal == []:
             return 0
-        condition = query_parameters(index, equal, prefix, gte, gt, lte, lt, as_text, key_prefix)
+        condition = query_parameters(index, where, equal, prefix, gte, gt, lte, lt, as_text, key_prefix)
         request = yield from with_comparison(self._scope, self._listing("query/count", **condition))
         answer = yield from self._count(request, timeout)
         return int(answer["matches"])
@@ -290,6 +291,27 @@ class BaseBucket(Driven[D], Generic[D, V]):
         """Removes all keys. After an unknown outcome, this raises MaybeApplied and is not retried."""
         call = Call(self._scope.cluster, timeout or self._scope.timeout)
         yield from call.send(Request("POST", f"{self._scope.path}/drop"), Attempts(Retry.NEVER))
+
+    @operation
+    def delete_prefix(self, prefix: Key, *, timeout: float | None = None) -> Steps[int]:
+        """Deletes the keys that begin with a prefix, not atomically, and returns their number.
+
+        The timeout is for each of its requests. After MaybeApplied, some keys may be gone: call it again.
+        """
+        deleted, cursor = 0, None
+        while True:
+            call = Call(self._scope.cluster, timeout or self._scope.timeout)
+            request = Request("POST", f"{self._scope.path}/delete-prefix", {"prefix": prefix, "cursor": cursor})
+            try:
+                answer = (yield from call.send(request, Attempts(Retry.NEVER))).json()
+            except RingdError as error:
+                if deleted:
+                    raise MaybeApplied(f"{deleted} keys were deleted, and others may be left: {error}") from error
+                raise
+            deleted += answer["deleted"]
+            cursor = answer.get("cursor")
+            if not cursor:
+                return deleted
 
     def _count(self, request: Request, timeout: float | None) -> Steps[Any]:
         call = Call(self._scope.cluster, timeout or self._scope.timeout)

@@ -1,6 +1,7 @@
 """What a query of an index matches."""
 
 import re
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
 
@@ -15,11 +16,12 @@ JSON_NUMBER = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?")
 
 
 def query_parameters(
-    index: str, equal: object, prefix: object, gte: object, gt: object, lte: object, lt: object, as_text: bool | None,
-    key_prefix: object,
+    index: str, where: Mapping[str, object] | None, equal: object, prefix: object, gte: object, gt: object, lte: object,
+    lt: object, as_text: bool | None, key_prefix: object,
 ) -> dict[str, object]:
     bounds = dict(zip(BOUNDS, (gte, gt, lte, lt)))
-    return {"index": index, "equal": equal, "prefix": prefix, **bounds, "as_text": as_text, "key_prefix": key_prefix}
+    leading = {f"where.{field}": value for field, value in (where or {}).items()}
+    return {"index": index, **leading, "equal": equal, "prefix": prefix, **bounds, "as_text": as_text, "key_prefix": key_prefix}
 
 
 def with_comparison(scope: Scope[V], request: Request) -> Steps[Request]:

@@ -86,7 +86,7 @@ function term(name: string, value: unknown): unknown {
   return stored;
 }
 
-function metadata(name: string, fields: unknown): unknown {
+function termsByName(name: string, fields: unknown): unknown {
   if (kindOf(fields) !== 'Object') throw refusal(name, 'an object', fields);
   return Object.fromEntries(Object.entries(fields as Options).map(([field, value]) => [field, term(`${name}.${field}`, value)]));
 }
@@ -172,6 +172,7 @@ const CHECKS: Record<string, Check> = {
   codec: kind('a codec', (value) => 'contentType' in Object(value)),
   count: number('an integer of 0 or more, or Infinity', (n) => n >= 0 && Math.floor(n) === n),
   cursor: nullable(TEXT),
+  'deletePrefix.prefix': kind('a string or bytes that is not empty', (value) => isKey(value) && (value as string).length > 0),
   elements: listOf(KEY),
   equal: defined(oneOrListOf(term), 'no such filter'),
   expiresAt: kind('a valid Date', (value) => types.isDate(value) && !Number.isNaN(value.getTime())),
@@ -181,7 +182,7 @@ const CHECKS: Record<string, Check> = {
   items: listOf(pair),
   keys: listOf(KEY),
   limit: number('an integer of 0 or more', (n) => n >= 0 && Math.floor(n) === n),
-  metadata: nullable(metadata),
+  metadata: nullable(termsByName),
   onlyIf: filled(typeCondition, 'an unconditional change'),
   'onlyIf.ttlMs': oneOrListOf(TTL),
   patch: kind('a Patch, an array of operations or an object', (value) => ['Object', 'Array'].includes(kindOf(value))),
@@ -196,6 +197,7 @@ const CHECKS: Record<string, Check> = {
   ttlMs: TTL,
   value: VALUE,
   waitMs: number('a number of milliseconds, or Infinity', (ms) => !Number.isNaN(ms)),
+  where: filled(termsByName, 'an index of one field'),
 };
 
 function checkOf(method: string, name: string): Check {

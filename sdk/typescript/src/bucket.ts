@@ -5,7 +5,7 @@ import { Call, type Request, type Timeout } from './call.js';
 import { Counter, DataMap, DataSet, Flag, HyperLogLog, Register } from './data-types.js';
 import { EXPIRY_OPTIONS, type Expiry, expiryFields, type Key, keyOf, type Query, toBase64 } from './encoding.js';
 import type { Change, Entry, EntryDocument, Page, Sibling, Written } from './entries.js';
-import { ConditionFailed, Conflict, RingdError } from './errors.js';
+import { ConditionFailed, Conflict, expected, MaybeApplied, RingdError } from './errors.js';
 import { Group, type GroupOptions } from './group.js';
 import { toJson } from './json.js';
 import { Lock, type LockOptions } from './lock.js';
@@ -22,7 +22,7 @@ type Updater<V> = (value: V | undefined) => V | typeof DELETE | undefined | Prom
 type Term = string | number | bigint | boolean | Date;
 
 const RANGE_OPTIONS = ['prefix', 'start', 'after', 'end', 'reverse', 'limit'];
-const CONDITIONS = ['equal', 'prefix', 'gte', 'gt', 'lte', 'lt', 'asText', 'keyPrefix'];
+const CONDITIONS = ['where', 'equal', 'prefix', 'gte', 'gt', 'lte', 'lt', 'asText', 'keyPrefix'];
 
 export interface InsertOptions extends Ttl, Idempotency {
   /** What the new key begins with. */
@@ -43,6 +43,8 @@ export interface RangeOptions {
 }
 
 export interface QueryOptions {
+  /** For a compound index: a value for each field except the last, to which the other conditions apply. */
+  where?: Record<string, Term>;
   equal?: Term | Term[];
   prefix?: string;
   gte?: Term;
@@ -301,6 +303,32 @@ export class Bucket<V> {
     await new Call(cluster, timeoutMs).send({ method: 'POST', path: `${path}/drop` }, new Attempts('never'));
   }
 
+  /**
+   * Deletes the keys that begin with a prefix, not atomically, and returns their number. The timeout is for each of its
+   * requests. After MaybeApplied, some keys may be gone: call it again.
+   */
+  @checked('prefix', ['timeoutMs'])
+  async deletePrefix(prefix: Key, { timeoutMs = this.#scope.timeoutMs }: Timeout = {}): Promise<number> {
+    const { cluster, path } = this.#scope;
+    let deleted = 0;
+    let cursor: string | undefined;
+    try {
+      do {
+        const request = { method: 'POST', path: `${path}/delete-prefix`, query: { prefix, cursor } };
+        const call = new Call(cluster, timeoutMs);
+        const answer = await call.sendForJson<{ deleted: number; cursor?: string }>(request, new Attempts('never'));
+        deleted += answer.deleted;
+        cursor = answer.cursor;
+      } while (cursor);
+    } catch (error) {
+      if (deleted === 0) throw error;
+      throw new MaybeApplied(`${deleted} keys were deleted, and others may be left: ${expected(error).message}`, {
+        cause: error,
+      });
+    }
+    return deleted;
+  }
+
   #count<T>(request: Request, timeoutMs = this.#scope.timeoutMs): Promise<T> {
     const slowByMs = timeoutMs / 2; // a retry has to start over
     return new Call(this.#scope.cluster, timeoutMs).readJson({ ...request, slowByMs });
@@ -372,8 +400,19 @@ export class Bucket<V> {
 }
 
 /** Returns the parameters of a query. Its check has turned each Date into a text. */
-function queryOf(index: string, { gte, gt, lte, lt, asText, keyPrefix, ...rest }: Omit<QueryOptions, 'limit'>): Query {
-  return { index, from: gte, after: gt, to: lte, before: lt, as_text: asText, key_prefix: keyPrefix, ...rest } as Query;
+function queryOf(index: string, { where, gte, gt, lte, lt, asText, keyPrefix, ...rest }: Omit<QueryOptions, 'limit'>): Query {
+  const leading = Object.fromEntries(Object.entries(where ?? {}).map(([field, value]) => [`where.${field}`, value]));
+  return {
+    index,
+    ...leading,
+    from: gte,
+    after: gt,
+    to: lte,
+    before: lt,
+    as_text: asText,
+    key_prefix: keyPrefix,
+    ...rest,
+  } as Query;
 }
 
 function matchesNothing({ equal }: QueryOptions): boolean {
