@@ -26,7 +26,7 @@ func generateDeleteIfExists(q *request) model.Effect {
 	return model.IfExists(model.Erase())
 }
 
-// generatePatch generates a patch that changes the only field of a value, and removes a field that no value has.
+// generatePatch generates a patch that changes the field n of a value, and removes a field that no value has.
 func generatePatch(q *request) model.Effect {
 	n := q.next()
 	q.value = fmt.Sprintf(`{"gone":null,"n":%d}`, n)

@@ -36,6 +36,18 @@ func generateQuery(q *request) {
 	}
 }
 
+// generateCompoundQuery is like generateQuery for compoundIndex. Some of its queries must find nothing.
+func generateCompoundQuery(q *request) {
+	generateQuery(q)
+	q.group = pick(q.rng, everyGroup, everyGroup, everyGroup+".0", noGroup)
+	q.text += " where g is " + q.group
+}
+
+// matches reports whether the query asks for a value.
+func (q *request) matches(value string) bool {
+	return q.group != noGroup && q.terms.match(termOf(value))
+}
+
 // termOf is the inverse of valueOf.
 func termOf(value string) (n int) {
 	_, _ = fmt.Sscanf(value, valueOf("%d"), &n)
@@ -45,7 +57,7 @@ func termOf(value string) (n int) {
 // matching keeps only the values that match the query.
 func matching(q *request, v model.View) model.View {
 	v = maps.Clone(v)
-	maps.DeleteFunc(v, func(value, _ string) bool { return !q.terms.match(termOf(value)) })
+	maps.DeleteFunc(v, func(value, _ string) bool { return !q.matches(value) })
 	return v
 }
 
@@ -68,7 +80,7 @@ func (t queryTerms) match(n int) bool {
 // showMatch adds a match to the query's result.
 func (q *request) showMatch(key string, term any) error {
 	value := valueOf(term)
-	if _, isShown := q.views[key][value]; isShown || !q.terms.match(termOf(value)) {
+	if _, isShown := q.views[key][value]; isShown || !q.matches(value) {
 		return fmt.Errorf("%w: %s with the term %v comes twice, or was not asked for", errInvalid, key, term)
 	}
 	q.showValue(key, value)

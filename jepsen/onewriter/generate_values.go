@@ -11,8 +11,9 @@ import (
 // largeBytes is above the sizes at which members store a value apart, and the Go client chooses another member.
 const largeBytes = 20 << 10
 
-// valueOf returns the value that has n in the field that indexes look at.
-func valueOf(n any) string { return fmt.Sprintf(`{"n":%v}`, n) }
+// valueOf returns the value that has n in the field that indexes look at. The leading field of compoundIndex
+// is the same in all values.
+func valueOf(n any) string { return fmt.Sprintf(`{"g":%s,"n":%v}`, everyGroup, n) }
 
 // generateValue generates a value that was never written, and its TTL. It returns the value without
 // its padding, as views have it.

@@ -3,6 +3,7 @@ package onewriter
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strings"
 )
@@ -14,7 +15,8 @@ func (m *member) defineOverHTTP(ctx context.Context, verb, name string, flags []
 		method = http.MethodPut
 	}
 	options := map[string]any{}
-	var indexMethod, index string // of a change of the indexes
+	var indexMethod string // of a change of the indexes
+	var indexes []string
 	for i := 0; i < len(flags); i++ {
 		switch option := strings.ReplaceAll(strings.TrimPrefix(flags[i], "--"), "-", "_"); {
 		case option == "no_wait":
@@ -23,15 +25,12 @@ func (m *member) defineOverHTTP(ctx context.Context, verb, name string, flags []
 		case strings.Contains(option, "="):
 			name, value, _ := strings.Cut(option, "=")
 			options[name] = value == "true"
-		case option == "index" && verb == "create":
-			i++
-			options["indexes"] = []string{flags[i]}
 		case option == "index":
 			i++
-			indexMethod, index = http.MethodPut, flags[i]
+			indexMethod, indexes = http.MethodPut, append(indexes, flags[i])
 		case option == "remove_index":
 			i++
-			indexMethod, index = http.MethodDelete, flags[i]
+			indexMethod, indexes = http.MethodDelete, append(indexes, flags[i])
 		case i+1 < len(flags) && !strings.HasPrefix(flags[i+1], "--"):
 			i++
 			options[option] = flags[i]
@@ -39,10 +38,18 @@ func (m *member) defineOverHTTP(ctx context.Context, verb, name string, flags []
 			options[option] = true
 		}
 	}
+	if verb == "create" && indexes != nil {
+		options["indexes"] = indexes
+		indexes = nil
+	}
 	body, _ := json.Marshal(options) // strings and booleans
 	_, err := m.call(ctx, method, path, nil, body)
-	if err == nil && index != "" {
-		_, err = m.call(ctx, indexMethod, path+"/indexes/"+index, nil, nil)
+	if err != nil {
+		return err
+	}
+	for _, index := range indexes { // an earlier attempt may have removed only the first
+		_, failure := m.call(ctx, indexMethod, path+"/indexes/"+index, nil, nil)
+		err = errors.Join(err, failure)
 	}
 	return err
 }

@@ -57,7 +57,7 @@ func (r *clusterRun) form(ctx context.Context, network *hosts.Network) error {
 		Hooks: []cluster.Hook{r.mountDisk, func(_ context.Context, m *cluster.Member) (func() error, error) {
 			m.Args = append(m.Args, "--http-api", "open", "--redis", m.RedisAddr(), "--memory", "512MiB")
 			r.started++
-			if r.OtherRingd != "" && (uint64(r.started)+r.Seed)%2 == 0 {
+			if r.isMixed() && (uint64(r.started)+r.Seed)%2 == 0 {
 				m.Program = r.OtherRingd
 			}
 			if r.started == storage+1 {

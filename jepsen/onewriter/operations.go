@@ -302,6 +302,20 @@ var operations = []*operation{
 		senders:   frontEndSenders{ringctl: ringctlBucket("delete", "-q")},
 	},
 	{
+		name:      "delete a prefix",
+		kinds:     storedKinds,
+		aim:       removes,
+		weight:    3,
+		piecemeal: true,
+		whole:     generateDeletePrefix,
+		senders: frontEndSenders{
+			http:    httpDeletePrefix,
+			grpc:    grpcDeletePrefix,
+			client:  clientDeletePrefix,
+			ringctl: ringctlDeletePrefix,
+		},
+	},
+	{
 		name:      "import",
 		kinds:     storedKinds,
 		weight:    3,

@@ -15,8 +15,35 @@ import (
 
 func hasIndex(t *bucketType) bool { return t.index }
 
+const (
+	// compoundIndex has the leading field g, in which every value has everyGroup.
+	compoundIndex = "g,n"
+	everyGroup    = "1"
+	// noGroup is a value that the field g never has.
+	noGroup = "10"
+)
+
+func hasCompoundIndex(t *bucketType) bool {
+	return t.index && slices.Contains(t.indexes, compoundIndex)
+}
+
+func (q *request) index() string {
+	if q.group != "" {
+		return compoundIndex
+	}
+	return "n"
+}
+
+// where returns the values of the leading fields, as strings or as bytes.
+func where[V string | []byte](q *request) map[string]V {
+	if q.group == "" {
+		return nil
+	}
+	return map[string]V{"g": V(q.group)}
+}
+
 func (q *request) queryParameters(more ...string) []string {
-	return slices.Concat([]string{"index", "n", "key_prefix", q.prefix}, q.terms.pairs(), more)
+	return slices.Concat([]string{"index", q.index(), "where.g", q.group, "key_prefix", q.prefix}, q.terms.pairs(), more)
 }
 
 func httpQuery(ctx context.Context, q *request) error {
@@ -63,7 +90,8 @@ func grpcFind(ctx context.Context, q *request) error {
 		return ringdv1.NewQueriesClient(q.at.conn).Find(ctx, &ringdv1.FindRequest{
 			BucketType: q.typ.name,
 			Bucket:     []byte(q.name),
-			Index:      "n",
+			Index:      q.index(),
+			Where:      where[[]byte](q),
 			Terms:      q.terms.message(),
 			KeyPrefix:  []byte(q.prefix),
 			Reverse:    q.reverse,
@@ -78,7 +106,8 @@ func grpcCountMatches(ctx context.Context, q *request) error {
 	count := &ringdv1.CountMatchesRequest{
 		BucketType: q.typ.name,
 		Bucket:     []byte(q.name),
-		Index:      "n",
+		Index:      q.index(),
+		Where:      where[[]byte](q),
 		Terms:      q.terms.message(),
 		KeyPrefix:  []byte(q.prefix),
 		R:          q.protoQuorum(),
@@ -94,7 +123,9 @@ func grpcCountMatches(ctx context.Context, q *request) error {
 }
 
 func (q *request) clientQuery() client.Query {
-	return client.Query{Index: "n", Terms: q.terms.forClient(), KeyPrefix: q.prefix, Reverse: q.reverse}
+	return client.Query{
+		Index: q.index(), Where: where[string](q), Terms: q.terms.forClient(), KeyPrefix: q.prefix, Reverse: q.reverse,
+	}
 }
 
 func clientQuery(ctx context.Context, q *request) error {
@@ -116,7 +147,10 @@ func clientCountMatches(ctx context.Context, q *request) error {
 }
 
 func (q *request) queryCommand(more ...string) []string {
-	return slices.Concat([]string{"query", q.name, "n", "-o", "json"}, bound("--key-prefix", q.prefix),
+	if q.group != "" {
+		more = append(more, "--where", "g="+q.group)
+	}
+	return slices.Concat([]string{"query", q.name, q.index(), "-o", "json"}, bound("--key-prefix", q.prefix),
 		q.terms.flags(), more)
 }
 

@@ -45,6 +45,13 @@ func (w *readMethod) fits(t *bucketType) bool {
 	return slices.Contains(w.kinds, t.kind) && (w.needs == nil || w.needs(t))
 }
 
+var countDoors = frontEndSenders{
+	http:    httpCountMatches,
+	grpc:    grpcCountMatches,
+	client:  clientCountMatches,
+	ringctl: ringctlCountMatches,
+}
+
 // reads has a row for each read method.
 var reads = []*readMethod{
 	{
@@ -116,12 +123,27 @@ var reads = []*readMethod{
 		scope:     matchesCounted,
 		hasQuorum: true,
 		draw:      generateQuery,
-		senders: frontEndSenders{
-			http:    httpCountMatches,
-			grpc:    grpcCountMatches,
-			client:  clientCountMatches,
-			ringctl: ringctlCountMatches,
-		},
+		senders:   countDoors,
+	},
+	{
+		name:      "compound query",
+		kinds:     valueKinds,
+		needs:     hasCompoundIndex,
+		isQuery:   true,
+		hasQuorum: true,
+		draw:      generateCompoundQuery,
+		blur:      matching,
+		senders:   frontEndSenders{http: httpQuery, grpc: grpcFind, client: clientQuery, ringctl: ringctlQuery},
+	},
+	{
+		name:      "count of compound matches",
+		kinds:     valueKinds,
+		needs:     hasCompoundIndex,
+		isQuery:   true,
+		scope:     matchesCounted,
+		hasQuorum: true,
+		draw:      generateCompoundQuery,
+		senders:   countDoors,
 	},
 	{name: "scan", kinds: storedKinds, senders: frontEndSenders{grpc: grpcScan}},
 	{name: "export", kinds: storedKinds, blur: sketchOnly, senders: frontEndSenders{ringctl: ringctlExport}},

@@ -126,6 +126,8 @@ type request struct {
 	reverse       bool
 	terms         queryTerms
 	isQuery       bool
+	// group is the value that a query asks of the leading field of compoundIndex. It is empty for the simple index.
+	group string
 
 	// asJSON is set if values travel as JSON in HTTP's documents, and not as strings.
 	asJSON bool

@@ -254,3 +254,6 @@ func await(ctx context.Context, what string, ask func(context.Context) error) er
 	}
 	return fmt.Errorf("waiting for %s: %w", what, errors.Join(last, ctx.Err()))
 }
+
+// isMixed reports whether some members may lack the features of this release.
+func (c Config) isMixed() bool { return c.OtherRingd != "" }

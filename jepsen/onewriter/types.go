@@ -76,6 +76,8 @@ type bucketType struct {
 	copies bool
 	// timed is set if the type sometimes has a default TTL.
 	timed bool
+	// indexes are those that the type has while the field index is set.
+	indexes []string
 
 	ttl                  time.Duration
 	feed, index, ordered bool
@@ -94,7 +96,15 @@ func (t *bucketType) settings() []string {
 	}
 	flags := []string{"--ttl", ttl, fmt.Sprint("--feed=", t.feed), fmt.Sprint("--ordered=", t.ordered)}
 	if t.index {
-		flags = append(flags, "--index", "n")
+		flags = append(flags, t.indexFlags("--index")...)
+	}
+	return flags
+}
+
+// indexFlags returns the flag with each of t.indexes.
+func (t *bucketType) indexFlags(flag string) (flags []string) {
+	for _, index := range t.indexes {
+		flags = append(flags, flag, index)
 	}
 	return flags
 }
@@ -117,6 +127,10 @@ func (r *clusterRun) generateType(name string, k bucketKind, featurePercent int)
 		index:   has() && !k.isData(),
 		ordered: has(),
 		flags:   k.flags(),
+		indexes: []string{"n"},
+	}
+	if !r.isMixed() {
+		t.indexes = append(t.indexes, compoundIndex)
 	}
 	if has() {
 		t.flags = append(t.flags, "--separator", "/")
@@ -206,7 +220,11 @@ func (t *bucketType) knownTo(ctx context.Context, m *member) error {
 	if ttl == 0 {
 		ttl = model.Never
 	}
-	hasIndexes := len(has.Indexes) > 0 == t.index && has.GetOrdered() == t.ordered
+	indexes := 0
+	if t.index {
+		indexes = len(t.indexes)
+	}
+	hasIndexes := len(has.Indexes) == indexes && has.GetOrdered() == t.ordered
 	if ttl != t.ttl || has.FeedRetention.AsDuration() > 0 != t.feed || !hasIndexes {
 		return fmt.Errorf("%v has %v", m, has)
 	}
@@ -267,7 +285,7 @@ func (r *clusterRun) changeTypes(ctx context.Context, ttl time.Duration) error {
 		default:
 			t.index = !t.index
 			if !t.index {
-				args = append(args, "--remove-index", "n")
+				args = append(args, t.indexFlags("--remove-index")...)
 			}
 		}
 		r.tell(t, "the type becomes "+t.String())

@@ -25,7 +25,7 @@ type jsonUpdate struct {
 func (u jsonUpdate) patch() string {
 	var operations []string
 	if u.creates {
-		operations = append(operations, `{"op":"default","path":"","value":{"n":0}}`)
+		operations = append(operations, `{"op":"default","path":"","value":`+valueOf(0)+`}`)
 	}
 	if u.test != "" {
 		operations = append(operations, fmt.Sprintf(`{"op":%q,"path":"/n","value":%d}`, u.test, u.bound))
