@@ -43,6 +43,8 @@ const (
 	capabilityRevocations = release09
 	// capabilityCompoundIndexes means that a member keeps indexes of several fields.
 	capabilityCompoundIndexes = release09
+	// CapabilityJointWrites means that a member can read and accept the states that joint writes make.
+	CapabilityJointWrites = release09
 )
 
 // Capabilities is a sorted, comma-separated list of capability names.

@@ -43,6 +43,7 @@ type Command struct {
 	ClaimBackup      *ClaimBackup        `json:"claim_backup,omitempty"`
 	ReportBackup     *ReportBackup       `json:"report_backup,omitempty"`
 	AskBackup        *AskBackup          `json:"ask_backup,omitempty"`
+	BeginJointWrites bool                `json:"begin_joint_writes,omitempty"`
 	UpdateSettings   *Settings           `json:"update_settings,omitempty"`
 	// TypeWas and SettingsWere optionally hold the values on which UpdateBucketType and
 	// UpdateSettings are based. If the current values differ, the update is refused with
@@ -181,6 +182,8 @@ func (s *State) applyInPlace(c Command) error {
 		return s.reportBackup(*c.ReportBackup)
 	case c.AskBackup != nil:
 		return s.askBackup(*c.AskBackup)
+	case c.BeginJointWrites:
+		return s.beginJointWrites()
 	case c.UpdateSettings != nil:
 		return s.updateSettings(c.SettingsWere, *c.UpdateSettings, c.WindowRaisedAt)
 	}

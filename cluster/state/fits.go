@@ -27,6 +27,10 @@ func (s *State) CheckFitsRelease(m Member) error {
 			s.hasCompoundIndex(), capabilityCompoundIndexes,
 			"a bucket type has a compound index, and member %s runs a release without them: upgrade it",
 		},
+		{
+			s.HasJointWrites, CapabilityJointWrites,
+			"transactions have committed in one phase, and member %s runs a release that can't read their keys: upgrade it",
+		},
 	} {
 		if row.isUsed && !m.Has(row.capability) {
 			return replica.Errorf(replica.KindPrecondition, row.refusal, m.Name)
@@ -42,4 +46,10 @@ func (s *State) checkAllHave(c Capability, lacking string) error {
 		return replica.Errorf(replica.KindPrecondition, "some members run a release %s: first upgrade %s", lacking, old)
 	}
 	return nil
+}
+
+// beginJointWrites sets State.HasJointWrites.
+func (s *State) beginJointWrites() error {
+	s.HasJointWrites = true
+	return s.checkAllHave(CapabilityJointWrites, "without joint writes")
 }

@@ -33,6 +33,9 @@ type State struct {
 	// WindowRaises holds the raises of Settings.OnceWindow that still matter. Once it is not empty, all
 	// members must have capabilityWindowRaises.
 	WindowRaises []WindowRaise `json:"window_raises,omitempty"`
+	// HasJointWrites allows transactions to commit in one phase. The first transaction that could do so sets
+	// it, and from then on all members must have CapabilityJointWrites.
+	HasJointWrites bool `json:"has_joint_writes,omitempty"`
 	// DeletedTypes records the latest deletion of each bucket type name.
 	DeletedTypes map[string]replica.DeletedType `json:"deleted_types,omitempty"`
 	// ClosedTypes has the bucket types that refuse requests while a deletion checks them for keys, each

@@ -23,12 +23,14 @@ var (
 // Later versions add:
 //   - 2: exactly-once requests, and tombstones with a value;
 //   - 3: the Paxos state of a strict key;
-//   - 4: a strict key's transaction lock and commit records (State.Ledger).
+//   - 4: a strict key's transaction lock and commit records (State.Ledger);
+//   - 5: the marks of joint writes (State.Marks).
 const (
 	objectVersion       = 1
 	objectVersionOnce   = 2
 	objectVersionState  = 3
 	objectVersionLedger = 4
+	objectVersionMarks  = 5
 )
 
 // valueSizeMax is far above all limits for values, and fits into an int on every platform.
@@ -106,6 +108,9 @@ func AppendObject(dst []byte, o Object) []byte {
 
 // version returns the lowest version that can encode o.
 func (o Object) version() byte {
+	if s := o.State(); s != nil && s.State.hasMarks() {
+		return objectVersionMarks
+	}
 	if o.IsUnsettled() {
 		return objectVersionLedger
 	}
@@ -211,7 +216,7 @@ func DecodeObjectOver(src []byte, old Object) (Object, error) {
 	if crc32.Checksum(body, castagnoli) != binary.BigEndian.Uint32(src[len(body):]) {
 		return Object{}, ErrChecksum
 	}
-	if src[0] < objectVersion || src[0] > objectVersionLedger {
+	if src[0] < objectVersion || src[0] > objectVersionMarks {
 		return Object{}, fmt.Errorf("decoding object with version %d: %w", src[0], ErrVersion)
 	}
 	d := decoder{src: body[1:], flags: flagsKnown}

@@ -86,7 +86,7 @@ func TestObjectsThatNobodyEncodes(t *testing.T) {
 	}{
 		"good, empty":         {"\x01\x00\x00", nil},
 		"good":                {"\x01" + one + "\x01\x00" + dot + "\x01" + rest + "\x00\x00v", nil},
-		"version":             {"\x05\x00\x00", causal.ErrVersion},
+		"version":             {"\x06\x00\x00", causal.ErrVersion},
 		"needless version":    {"\x02\x00\x00\x00", causal.ErrMalformed},
 		"spent":               {"\x02" + one + "\x00\x010123456789abcdef", nil},
 		"trailing":            {"\x01\x00\x00\x00", causal.ErrMalformed},

@@ -88,7 +88,16 @@ type State struct {
 	// State, and its value is always inline. It is nil if no write is staged, and in the result of
 	// Object.Header.
 	Staged *Sibling
+	// Marks holds, for each slot, the ballot of the last joint write that the slot's owner coordinated
+	// and that has led to this state, or 0. Every state inherits the marks of the one that it is built
+	// on, so a coordinator can find out whether its write was accepted, however many have followed.
+	Marks [JointOwners]Ballot
 }
+
+// JointOwners is the number of owners that the keys of a joint write have.
+const JointOwners = 3
+
+func (s *State) hasMarks() bool { return s.Marks != [JointOwners]Ballot{} }
 
 // RecentWrite is an entry in a strict key's history of writes. Request is a hash of the write's
 // request id.

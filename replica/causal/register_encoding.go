@@ -7,11 +7,12 @@ const (
 	flagVoted  = 1 << iota
 	flagLedger // since version 4
 	flagStaged // only with flagLedger
+	flagMarks  // since version 5
 )
 
 // appendState appends the encoding of s, the state of a strict key:
 //
-//	flags      1B      1: voted, 2: has a ledger, 4: has a staged sibling
+//	flags      1B      1: voted, 2: has a ledger, 4: has a staged sibling, 8: has marks
 //	version    varint
 //	leader     8B
 //	forgotten  varint
@@ -21,6 +22,7 @@ const (
 //	once               for each: request id (16B), distance (varint)
 //	ledger             only if the flag is set: its length (varint), and its bytes
 //	staged             only if the flag is set: see appendSibling
+//	marks              only if the flag is set: a varint for each of the three slots
 //
 // A distance is s.Version minus the write's version. Package replica/txn encodes the ledger.
 func appendState(dst []byte, s *State) []byte {
@@ -33,6 +35,9 @@ func appendState(dst []byte, s *State) []byte {
 	}
 	if s.Staged != nil {
 		flags |= flagStaged
+	}
+	if s.hasMarks() {
+		flags |= flagMarks
 	}
 	dst = binary.AppendUvarint(append(dst, flags), uint64(s.Version))
 	dst = binary.BigEndian.AppendUint64(dst, s.Leader)
@@ -51,6 +56,11 @@ func appendState(dst []byte, s *State) []byte {
 	if s.Staged != nil {
 		dst = appendSibling(dst, s.Staged)
 	}
+	if s.hasMarks() {
+		for _, mark := range s.Marks {
+			dst = binary.AppendUvarint(dst, uint64(mark))
+		}
+	}
 	return dst
 }
 
@@ -65,6 +75,9 @@ func (s *State) sizeBound() int {
 	}
 	if s.Staged != nil {
 		n += s.Staged.sizeBound()
+	}
+	if s.hasMarks() {
+		n += 10 * JointOwners
 	}
 	return n
 }
@@ -83,7 +96,7 @@ func (d *decoder) state() *State {
 		Leader:    d.fixed64(),
 		Forgotten: Ballot(d.number()),
 	}
-	d.bad = d.bad || flags > flagVoted|flagLedger|flagStaged || flags&(flagLedger|flagStaged) == flagStaged
+	d.bad = d.bad || flags > flagVoted|flagLedger|flagStaged|flagMarks || flags&(flagLedger|flagStaged) == flagStaged
 	if n := d.count(8 + 1); n > 0 {
 		s.Recent = remake(oldRecent, n)
 		for i := range s.Recent {
@@ -107,6 +120,12 @@ func (d *decoder) state() *State {
 		d.flags = flagTombstone
 		d.sibling(s.Staged)
 		d.flags = outer
+	}
+	if flags&flagMarks != 0 {
+		for i := range s.Marks {
+			s.Marks[i] = Ballot(d.number())
+		}
+		d.bad = d.bad || !s.hasMarks()
 	}
 	return s
 }

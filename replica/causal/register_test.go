@@ -148,3 +148,9 @@ func checkGoldenRegister(t *testing.T, name string, o causal.Object) {
 		}
 	}
 }
+
+func TestGoldenRegisterWithMarks(t *testing.T) {
+	o := lockedRegister()
+	o.Siblings[0].State.Marks = [causal.JointOwners]causal.Ballot{0, 0x11_0001, 0x02_0007}
+	checkGoldenRegister(t, "object-v5-marks.hex", o)
+}
