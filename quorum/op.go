@@ -40,7 +40,10 @@ type Result struct {
 	Merged causal.Ballot
 	// Step is the result of a transaction step (replica.Write.Step).
 	Step *replica.StepAnswer
-	Err  *replica.Error
+	// Transactions has the outcomes of a joint write's transactions, or that of a forwarded one. An entry is
+	// nil if its transaction has had no effect, and is still to be carried out. So are all if the slice is.
+	Transactions []*replica.TransactAnswer
+	Err          *replica.Error
 }
 
 // Effects is what the caller of Step has to do.
@@ -49,6 +52,8 @@ type Effects struct {
 	// Epoch, if not zero, is the ring epoch to send the messages with, instead of View.Epoch. See
 	// ViewConfig.Latest.
 	Epoch ring.Epoch
+	// Deadline, if not zero, is the deadline to send the messages with, instead of View.Deadline.
+	Deadline time.Time
 	// Tick is when to call Step with a replica.Tick. Zero is never. It replaces the time that
 	// earlier effects asked for.
 	Tick time.Time

@@ -33,6 +33,14 @@
 //	Accept           coordinator → other owners, after Proposed;   Accepted or Outbid
 //	                 an offer → one other owner
 //
+//	Transactions in one phase (package quorum)
+//	Transact         any member → coordinator of joint writes      TransactAnswer
+//	BeginJoint       coordinator → its own vnodes                  JointBegun
+//	JointOffer       coordinator → other owners                    Accepted
+//	Prepare          coordinator that recovers → all owners        Promise
+//	PendingJoint     coordinator that recovers → its own vnodes    Committed
+//	EndJoint         coordinator → its own vnodes                  Committed
+//
 //	Get and list (package quorum)
 //	Read             coordinator → owners, fallbacks               ReadAnswer
 //	Reads            coordinator → members that own strict keys    ReadsAnswer

@@ -44,5 +44,7 @@ type Send struct {
 	// Fallback is true if the message addresses the receiver's hints, and not the data that it stores
 	// as an owner.
 	Fallback bool
-	Message  Message
+	// Partition, if not nil, replaces the machine's partition.
+	Partition *ring.PartitionID
+	Message   Message
 }

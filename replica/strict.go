@@ -63,6 +63,10 @@ type Prepare struct {
 	Ballot causal.Ballot
 	// Verified is as in [Read].
 	Verified bool
+	// Revokes is true if the sender recovers a joint write, and Ballot is above its offers. The owner
+	// then answers with Promise even if it has promised a higher ballot, and even while a joint write of
+	// its own is pending.
+	Revokes bool
 }
 
 // Promise is the positive answer to Prepare. It is sent once the promise is durable.
@@ -75,6 +79,12 @@ type Promise struct {
 	// factor: the owner durably rejects lower ballots for all of them. Only a ballot that begins a
 	// register.SharedTerm gets such a promise.
 	HasClosed bool
+	// IsHeld is true if a pending joint write of the owner may yet replace Object, despite the promise.
+	// It is set only in the answer to a Prepare that revokes.
+	IsHeld bool
+	// LacksData is true if the owner has yet to get the partition's data from the others, for which it may
+	// need the sender. Object then has no value, and may be outdated. It is set only like IsHeld.
+	LacksData bool
 }
 
 // Accept asks an owner to accept a state of a strict key. The answer is Accepted or Outbid.

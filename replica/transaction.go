@@ -8,8 +8,59 @@ import (
 	"github.com/ringd/ringd/replica/causal"
 )
 
-// These are the parts of a transaction that travel to the leaders of its keys. Package replica/txn
-// explains the protocol.
+// Transact is a client's transaction. It must name at least one key, and may write each key at most
+// once. As a message, it asks the coordinator of the keys' joint writes to carry the transaction out.
+// The answer is TransactAnswer.
+type Transact struct {
+	Conditions []KeyCondition
+	Operations []Operation
+	// ID is the same for all attempts of the request, and not zero.
+	ID causal.RequestID
+	// Once requests exactly-once execution: the transaction's primary key remembers ID for the time set
+	// by once_window.
+	Once bool
+	// Repeated marks a retry whose earlier attempt may have been applied, or may still be. Failed
+	// conditions are then reported only once it is certain that no attempt was or will be applied.
+	Repeated bool
+	// KeepsRefusal lets the primary key record that a retry of this request was rejected, so that a
+	// delayed attempt can't commit afterwards. It requires the field Once. See Write.
+	KeepsRefusal bool
+	// Timeout is the request's timeout. 0 means the timeout of the first key's bucket type.
+	Timeout time.Duration
+}
+
+// A KeyCondition is a precondition on one key. It is checked before any of the transaction's
+// operations.
+type KeyCondition struct {
+	Key Key
+	Condition
+}
+
+// An Operation is a get, a put, a patch or a delete. Only the fields Key, Delete, Value, Patch,
+// ContentType, Meta and Expiry of the embedded Write are used.
+type Operation struct {
+	IsGet bool
+	Write
+}
+
+// TransactAnswer is the outcome of a transaction.
+type TransactAnswer struct {
+	// Failed lists the positions of the conditions that don't hold, in order. If there are any, the
+	// transaction has had no effect.
+	Failed []int
+	// IsReplay is set if an earlier attempt of the request has already committed. The field States is
+	// then empty.
+	IsReplay bool
+	// States[i] is the state of operation i's key just after that operation, or nil if the key has no
+	// value. Only the state of a get is complete: of the others, use the version.
+	States []*causal.Sibling
+}
+
+func (Transact) message()       {}
+func (TransactAnswer) message() {}
+
+// The types below are the parts of a transaction with locks that travel to the leaders of its keys.
+// Package replica/txn explains that protocol.
 
 // Transaction is one attempt to change several keys together.
 type Transaction struct {

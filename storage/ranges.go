@@ -158,6 +158,12 @@ func PartitionMetaRanges(partition uint32) []Range {
 	return []Range{{head, logsLower}, {logsUpper, prefixEnd(head)}}
 }
 
+// JointsRange returns the range of the records of joint writes (see JointKey).
+func JointsRange() Range {
+	lower := AppendMetaKey(nil, jointPrefix)
+	return Range{lower, prefixEnd(lower)}
+}
+
 // partitionSpaces are the keyspaces that are divided by partition.
 var partitionSpaces = []byte{
 	spaceData, spaceExpiry, spaceGraves, spaceHints, spaceTerms, spacePartition, spaceTree, spaceValues,

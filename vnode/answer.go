@@ -47,6 +47,10 @@ func (x *Executor) answerTo(r *Request, m replica.Message) Answer {
 
 // fail answers a request with an error immediately.
 func (x *Executor) fail(r *Request, err *replica.Error) {
+	if r.joint != nil {
+		x.interrupt(r.joint, err)
+		return
+	}
 	x.touchRefused(&r.Envelope)
 	x.batch.Answer(x.answerTo(r, replica.Failure{Err: err}))
 }
@@ -74,18 +78,21 @@ func (p *partition) respond(m replica.Message, err error) error {
 }
 
 // refuse answers the current request, whose handler has returned err. A *replica.Error is sent
-// unchanged. Two errors postpone the request instead: view.ErrOutdated until a newer cluster state
-// arrives, and queuedBehindError until an earlier request is done. Any error that refuse does not
-// recognize is treated as a disk error.
+// unchanged. Three errors postpone the request instead: view.ErrOutdated until a newer cluster state
+// arrives, queuedBehindError until an earlier request is done, and heldError until a hold ends. Any
+// error that refuse does not recognize is treated as a disk error.
 func (x *Executor) refuse(err error) {
 	r := &x.current
 	refusal, isRefusal := errors.AsType[*replica.Error](err)
 	behind, isBehind := errors.AsType[queuedBehindError](err)
+	held, isHeld := errors.AsType[heldError](err)
 	switch {
 	case isRefusal:
 		x.fail(r, refusal)
 	case isBehind:
 		x.parkBehind(behind.waiter)
+	case isHeld:
+		x.waitForHold(held.hold)
 	case errors.Is(err, view.ErrOutdated):
 		x.newerState = r.Envelope.From
 		x.wait(*r)

@@ -70,6 +70,7 @@ func (p *partition) beginSession(from ring.MemberID) error {
 		return e
 	}
 	p.session = antiEntropySession{with: from, until: p.view.Now.Add(sessionIdleTimeout)}
+	p.sessionBeganAt = p.view.Now
 	p.once.closeExpired()
 	return p.status()
 }

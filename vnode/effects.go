@@ -23,6 +23,9 @@ type Effects struct {
 	// Fetches are disk reads. The caller runs them in any goroutine after applying Batch, and then
 	// passes them back to Step. There are none if Config.FetchesMax is 0.
 	Fetches []*Fetch
+	// Passes are joint writes that go on at another executor. The caller hands them over, in order,
+	// after applying Batch.
+	Passes []Pass
 	// Touched says which readers of change feeds to wake. The next Step reuses the slice.
 	Touched []replica.Touched
 }

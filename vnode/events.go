@@ -7,7 +7,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Event is one of Request or *Request, *Fetch, Synced, Installed, CacheLimits, Room, Clock and Stop.
+// Event is one of Request or *Request, *Fetch, Pass, Synced, Installed, CacheLimits, Room, Clock and Stop.
 type Event interface{ event() }
 
 // Request is a message for a vnode. It gets one answer, or two if it is a
@@ -15,6 +15,13 @@ type Event interface{ event() }
 type Request struct {
 	Envelope replica.Envelope
 	Reply    any
+	// Arrived is when the member received the request. Only a replica.JointOffer needs it.
+	Arrived time.Time
+
+	// lastHold is the number of the executor's latest hold when the request reached it (see holds.go).
+	lastHold uint64
+	// joint is set if the request is the visit of a joint write to the envelope's partition.
+	joint *jointWrite
 }
 
 // Synced reports that a batch and all before it are durable. If Err is not nil, they may or may not be on disk.
@@ -46,6 +53,8 @@ type Installed struct {
 	OnceIDsMax, OnceRecordsMax int
 	// VersionFloor is a lower bound for strict (linearizable) keys: every new version is greater.
 	VersionFloor uint64
+	// HasJointWrites is true if no member runs a release that can't read what joint writes store.
+	HasJointWrites bool
 	// HeardUpTo maps each bucket type that receives writes from other sites to a time. All writes that
 	// those sites made before that time have arrived. This site's own writes from before that time have
 	// reached every site that could forward a conflicting write.
@@ -90,6 +99,7 @@ type Clock struct {
 type Stop struct{}
 
 func (Request) event()     {}
+func (Pass) event()        {}
 func (Synced) event()      {}
 func (Installed) event()   {}
 func (CacheLimits) event() {}

@@ -51,6 +51,10 @@ type transferBuffer struct {
 
 // receive handles a request that has just arrived.
 func (x *Executor) receive(r Request) {
+	r.lastHold = x.holds.last
+	if x.receiveJoint(r) {
+		return
+	}
 	m, isTransfer := r.Envelope.Message.(replica.Transfer)
 	if !isTransfer || m.Run == 0 {
 		x.request(r)

@@ -120,6 +120,8 @@ func needsAllData(m replica.Message) bool {
 		replica.Unsettled, replica.BuildIndexes, replica.SweepIndexes, replica.ClearType, replica.ReadKeyLog,
 		replica.RetainKeyLog:
 		return false // this is the member's upkeep of what it does have
+	case replica.Prepare:
+		return !m.Revokes // see replica.Promise.LacksData
 	case replica.WatchTransactions:
 		return !m.Ends
 	}

@@ -90,6 +90,7 @@ func (x *Executor) newLoadDryRun(id ring.PartitionID) *loadDryRun {
 	config := x.config
 	config.CacheBytes = 0
 	config.VersionBytes = 0
+	config.Joints = Joints{}
 	config.Random = rand.NewPCG(0, 0).Uint64
 	second := NewExecutor(config)
 	second.view = x.view

@@ -49,6 +49,9 @@ func (x *Executor) serveScan(m replica.MemberScan) error {
 	if err := cmp.Or(x.checkNotDeleted(env), x.view.CheckType(m.Range.Type)); err != nil {
 		return err
 	}
+	if err := x.awaitHolds(env); err != nil {
+		return err
+	}
 	if w.scan == nil || !x.reads.MayFetch() { // an executor that stops does not wait for running tasks
 		m.Range.Limit = min(cmp.Or(m.Range.Limit, x.config.AnswerEntries), x.config.AnswerEntries)
 		m.Range.BytesMax = min(m.Range.BytesMax, scanAnswers*x.config.AnswerBytes)

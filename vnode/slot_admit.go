@@ -47,14 +47,16 @@ func AdmitEpoch(r *ring.Ring, id ring.PartitionID, sent ring.Epoch) Admission {
 // Admit decides whether a vnode handles a message as the owner of a replica slot, or as its future or former owner.
 func (s *SlotStatus) Admit(r *Role, from ring.MemberID, m replica.Message) Admission {
 	isWrite, isVote := false, false
-	switch m.(type) {
+	switch m := m.(type) {
 	case replica.BeginMove, replica.TakeSlot, replica.Leftovers, replica.DropLeftovers:
 		return Admitted // checked later, by SlotStatus.BeginMove, SlotStatus.TakeSlot and so on
 	case replica.BuildIndexes, replica.SweepIndexes, replica.ClearType, replica.Unsettled:
 		return Admitted // these work on stored objects, which even a non-owner may have
 	case replica.Store, replica.Coordinate:
 		isWrite = true
-	case replica.Propose, replica.Prepare, replica.Accept, replica.WatchTransactions:
+	case replica.Prepare:
+		isVote = !m.Revokes // see replica.Promise.LacksData
+	case replica.Propose, replica.Accept, replica.BeginJoint, replica.JointOffer, replica.WatchTransactions:
 		isVote = true
 	}
 	switch {

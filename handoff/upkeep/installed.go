@@ -26,6 +26,7 @@ func ForVnodes(clusterState *state.State, self ring.MemberID) vnode.Installed {
 		OnceIDsMax:     s.OnceIDsMax,
 		OnceRecordsMax: s.OnceRecordsMax,
 		VersionFloor:   clusterState.EffectiveVersionFloor(),
+		HasJointWrites: clusterState.HasJointWrites,
 	}
 }
 

@@ -77,7 +77,7 @@ func (m *Member) Transact(ctx context.Context, r *strict.Request) (strict.Result
 	}
 	defer leave()
 	began := clock.Now()
-	result, err := c.Transact(ctx, r)
+	result, err := c.Transact(ctx, r, false)
 	m.observer.RecordTransaction(ctx, r, result, time.Since(began), err)
 	return result, err
 }

@@ -34,6 +34,7 @@ func (m *Member) features() []lifecycleHooks {
 		{run: m.redisKeys.collect},
 		{start: m.topics.AnnounceStart, stop: m.topics.Stop},
 		{run: func() { m.coord.AdoptStates(m.ctx) }},
+		{run: func() { m.coord.RunJoints(m.ctx) }},
 		{run: func() { m.admitter.Run(m.ctx, m.coord.ProbeQueues) }},
 		{
 			start: func(context.Context) error { m.quotas.Follow(); return nil },

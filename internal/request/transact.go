@@ -46,7 +46,7 @@ func (c *Core) transact(ctx context.Context, r *ringdv1.TransactRequest) (*ringd
 
 // transactResult returns the result of one operation in a transaction. s is the key's value after
 // op, or nil if it has none.
-func (c *Core) transactResult(op *strict.Operation, s *causal.Sibling) *ringdv1.TransactResponse_Result {
+func (c *Core) transactResult(op *replica.Operation, s *causal.Sibling) *ringdv1.TransactResponse_Result {
 	if s == nil {
 		return new(ringdv1.TransactResponse_Result)
 	}

@@ -32,8 +32,8 @@ func (c *Core) transactionFrom(ctx context.Context, r *ringdv1.TransactRequest) 
 		return nil, err
 	}
 	t := &strict.Request{
-		Conditions: make([]strict.Condition, len(r.Conditions)),
-		Operations: make([]strict.Operation, len(r.Operations)),
+		Conditions: make([]replica.KeyCondition, len(r.Conditions)),
+		Operations: make([]replica.Operation, len(r.Operations)),
 	}
 	for i, condition := range r.Conditions {
 		t.Conditions[i], err = c.conditionFrom(ctx, condition, clusterState.Settings)
@@ -75,7 +75,7 @@ func checkItemCounts(r *ringdv1.TransactRequest) error {
 
 func (c *Core) conditionFrom(
 	ctx context.Context, r *ringdv1.TransactRequest_Condition, limits state.Settings,
-) (out strict.Condition, err error) {
+) (out replica.KeyCondition, err error) {
 	out.Key, err = c.transactionKeyFrom(ctx, r.GetKey(), limits)
 	if err != nil {
 		return out, err
@@ -101,7 +101,7 @@ func (c *Core) conditionFrom(
 
 func (c *Core) operationFrom(
 	ctx context.Context, r *ringdv1.TransactRequest_Operation, limits state.Settings,
-) (out strict.Operation, err error) {
+) (out replica.Operation, err error) {
 	if r.GetKind() == nil {
 		return out, replica.Invalid("kind", "is missing, or unknown to this member: set put, patch, delete or get")
 	}

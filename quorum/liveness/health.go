@@ -59,8 +59,38 @@ func (p pingState) health(now, heardAt time.Time) Health {
 		return Healthy
 	case p.isLost, p.answer.Unsynced >= diskHangsAfter:
 		return Failed
-	case max(p.roundTrip, p.answer.LastSync, p.answer.Unsynced) >= slowFrom:
+	case p.delay() >= slowFrom:
 		return Slow
 	}
 	return Healthy
+}
+
+// CoordinatorWatcher tells whether the coordinator of joint writes works. It does not block.
+type CoordinatorWatcher interface {
+	// CoordinatorHealth returns the result of [Detector.CoordinatorHealth]. It sends the pings that are due
+	// if the caller has been kept waiting, or if the result is not Healthy.
+	CoordinatorHealth(now time.Time, id ring.MemberID, owners []ring.MemberID, isWaiting bool) Health
+}
+
+// CoordinatorHealth returns the health of one of the given owners, on which every joint write depends. It
+// counts as Slow only if the others would be much faster without it. The argument heardAt is when the last
+// message arrived from it, or zero.
+func (d *Detector) CoordinatorHealth(now time.Time, id ring.MemberID, owners []ring.MemberID, heardAt time.Time) Health {
+	p := d.members[id]
+	health := p.health(now, heardAt)
+	if health == Healthy && min(p.outstandingFor(now), now.Sub(heardAt)) >= AnswerWithin {
+		return Slow
+	}
+	for _, other := range owners {
+		isAsSlow := other != id && slowerBy*d.members[other].delay() > p.delay()
+		if health == Slow && isAsSlow {
+			return Healthy
+		}
+	}
+	return health
+}
+
+// delay returns how long the member's disk or link has lately kept a request waiting.
+func (p pingState) delay() time.Duration {
+	return max(p.roundTrip, p.answer.LastSync, p.answer.Unsynced)
 }

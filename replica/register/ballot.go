@@ -70,13 +70,16 @@ func firstAfterCampaign(campaign causal.Ballot) causal.Ballot {
 	return campaign + 1
 }
 
+// slotOf returns the slot of the owner whose term contains b.
+func slotOf(b causal.Ballot) int { return int(b >> sequenceBits & (1<<slotBits - 1)) }
+
 // TermEnd returns the last ballot of the leader's term that contains b. No proposal uses that
 // ballot, so it is above all of the term's proposals and below the next term.
 func TermEnd(b causal.Ballot) causal.Ballot { return b | sequenceMask }
 
-// nextTerm returns a ballot higher than b, with which the owner of the given replica slot starts an
+// NextTerm returns a ballot higher than b, with which the owner of the given replica slot starts an
 // election.
-func nextTerm(b causal.Ballot, slot int) causal.Ballot {
+func NextTerm(b causal.Ballot, slot int) causal.Ballot {
 	election := b>>(sequenceBits+slotBits) + 1
 	return (election<<slotBits | causal.Ballot(slot)) << sequenceBits
 }

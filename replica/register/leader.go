@@ -86,11 +86,11 @@ func (o Owner) Propose(p Proposer, m replica.Propose) Decision {
 	}
 	campaign := p.Campaign
 	if campaign < promised || campaign <= o.Object.Ballots().Accepted {
-		campaign = nextTerm(promised, p.Slot)
+		campaign = NextTerm(promised, p.Slot)
 	}
 	if used := m.Latest.Ballots().Accepted; m.Won.Ballot == campaign && used >= firstAfterCampaign(campaign) {
 		// This owner has led the same term before, and its disk has lost the record.
-		campaign = nextTerm(used, p.Slot)
+		campaign = NextTerm(used, p.Slot)
 	}
 	if m.Won == (replica.Campaign{Ballot: campaign, Incarnation: p.Incarnation}) && campaign == p.Campaign {
 		latest := causal.LatestRegister(o.Class, o.Known, causal.Known{Object: m.Latest})

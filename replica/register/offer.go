@@ -24,7 +24,7 @@ type SharedTerm struct {
 }
 
 // IsShared reports whether b belongs to a [SharedTerm], rather than to a term for a single key.
-func IsShared(b causal.Ballot) bool { return b>>sequenceBits&(1<<slotBits-1) == sharedSlot }
+func IsShared(b causal.Ballot) bool { return slotOf(b) == sharedSlot }
 
 // ClosedBy returns the highest ballot that an owner must reject for other keys too, once it has
 // promised b for one key. If b begins a [SharedTerm], that is b-1, and it applies to all keys of
@@ -50,7 +50,7 @@ func (o Owner) ProposeOrOffer(p Proposer, shared SharedTerm, m replica.Propose) 
 		return d, shared
 	}
 	if promised := max(o.Promised(), p.floor()); shared.Campaign.Incarnation != p.Incarnation || shared.Campaign.Ballot <= promised {
-		shared = SharedTerm{Campaign: replica.Campaign{Ballot: nextTerm(promised, sharedSlot), Incarnation: p.Incarnation}}
+		shared = SharedTerm{Campaign: replica.Campaign{Ballot: NextTerm(promised, sharedSlot), Incarnation: p.Incarnation}}
 	}
 	term := shared.Campaign.Ballot
 	d := Decision{Campaign: term, Closed: ClosedBy(term)}

@@ -26,7 +26,7 @@ func TestRestoredOwnerGetsAheadOfALaterSnapshot(t *testing.T) {
 		later := snapshot
 		for range c.restarts + 1 {
 			for range 30 {
-				later = nextTerm(later, 2)
+				later = NextTerm(later, 2)
 			}
 			p.Now = p.Now.Add(time.Minute)
 			if c.restarts > 0 {

@@ -73,19 +73,29 @@ func (p Proposer) apply(latest causal.Object, m replica.Propose, class int, ball
 		d.Register = latest.WithVote(true)
 		return d
 	}
-	if next.Tombstone && next.Expiry == 0 && len(state.Once) > 0 {
+	d.Register = p.registerOf(next, class, ballot)
+	return d
+}
+
+// registerOf returns the register with which the proposer votes for next, under the given ballot. It
+// modifies next.State.
+func (p Proposer) registerOf(next causal.Sibling, class int, ballot causal.Ballot) causal.Object {
+	if next.Tombstone && next.Expiry == 0 && len(next.State.Once) > 0 {
 		// A tombstone can't be removed while it holds ids of exactly-once writes. Give it an expiry, so
 		// that the expiry sweep revisits the key and drops the ids.
 		next.Expiry = p.Now.Add(p.OnceWindow + p.OnceWindow/2).UnixMilli()
 	}
+	next.State.Leader = p.Incarnation
+	return votedFor(next, class, ballot)
+}
+
+func votedFor(next causal.Sibling, class int, ballot causal.Ballot) causal.Object {
 	next.Dot = ballot.Dot(class)
-	state.Leader = p.Incarnation
-	state.Voted = true
-	d.Register = causal.Object{
+	next.State.Voted = true
+	return causal.Object{
 		Context:  causal.Ballots{Accepted: ballot, Promised: termStart(ballot)}.Vector(class),
 		Siblings: []causal.Sibling{next},
 	}
-	return d
 }
 
 // stateOf returns a copy of the value in o, or a tombstone if o has none. The State field is copied

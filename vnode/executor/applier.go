@@ -24,6 +24,7 @@ type unappliedStep struct {
 	batch   *storage.Batch
 	id      vnode.BatchID
 	fetches []*vnode.Fetch
+	passes  []vnode.Pass
 	made    timeSinceStart
 }
 
@@ -46,10 +47,10 @@ func (r *runner) apply() {
 // applyAndFetch has the batch of a step applied, and then begins the step's fetches. If it returns
 // before that, the step remains in r.unapplied.
 func (r *runner) applyAndFetch(fx vnode.Effects, made timeSinceStart) {
-	if fx.Batch == nil && len(fx.Fetches) == 0 {
+	if fx.Batch == nil && len(fx.Fetches) == 0 && len(fx.Passes) == 0 {
 		return
 	}
-	r.unapplied = append(r.unapplied, unappliedStep{fx.Batch, fx.ID, fx.Fetches, made})
+	r.unapplied = append(r.unapplied, unappliedStep{fx.Batch, fx.ID, fx.Fetches, fx.Passes, made})
 	if len(r.unapplied) > 1 {
 		return
 	}
@@ -77,7 +78,27 @@ func (r *runner) beginApply() {
 		for _, f := range s.fetches {
 			r.fetch(f)
 		}
+		r.queuePasses(s.passes)
 		r.unapplied = slices.Delete(r.unapplied, 0, 1)
+	}
+}
+
+// queuePasses has the joint writes of an applied step passed on. After a lost batch they go no further,
+// because their records may be missing.
+func (r *runner) queuePasses(passes []vnode.Pass) {
+	if !r.hasApplyFailed {
+		r.passes = append(r.passes, passes...)
+		return
+	}
+	for _, pass := range passes {
+		abandon(pass)
+	}
+}
+
+// abandon refuses the request of a joint write that can't go on.
+func abandon(pass vnode.Pass) {
+	if refusal, isDue := pass.Abandon(); isDue {
+		refusal.Reply.(*timedRequest).reply(refusal.Envelope)
 	}
 }
 
@@ -85,6 +106,7 @@ func (r *runner) beginApply() {
 func (r *runner) endApply(c pendingCommit) {
 	if c.err != nil {
 		r.machine.ApplyFailed(c.err)
+		r.hasApplyFailed = true
 	}
 	r.commits <- c
 	r.unapplied[0].batch = nil

@@ -70,7 +70,8 @@ func (c *Coordinator) askFor(asker answerReceiver, env replica.Envelope, seq uin
 // tells how fast a member answers clients.
 func isRequest(m replica.Message) bool {
 	switch m.(type) {
-	case replica.Read, replica.Reads, replica.Store, replica.Forward, replica.List, replica.Prepare, replica.Accept:
+	case replica.Read, replica.Reads, replica.Store, replica.Forward, replica.List, replica.Prepare, replica.Accept,
+		replica.JointOffer:
 		return true
 	}
 	return false

@@ -65,27 +65,33 @@ type Coordinator struct {
 	// newer holds the newest cluster state that another member has sent with a refusal, until AdoptStates takes it.
 	newer chan newerState // buffered, with capacity 1
 
+	// wantsJoints asks RunJoints to allow joint writes in the cluster state. It is buffered, with capacity 1.
+	wantsJoints chan struct{}
+	// hasStopped ends the joint writes that are still being recovered.
+	hasStopped atomic.Bool
+
 	fallbackCache atomic.Pointer[fallbackLists] // caches the lists of fallbacks for the current cluster state
 	probeCount    atomic.Uint32                 // counts the calls of ProbeQueues, each of which asks the next partition
 }
 
-// New returns a coordinator. The caller has to run AdoptStates.
+// New returns a coordinator. The caller has to run AdoptStates and RunJoints.
 func New(c Config) *Coordinator {
 	made := &Coordinator{
-		self:       c.Node.ID(),
-		node:       c.Node,
-		peers:      c.Peers,
-		pool:       c.Vnodes,
-		time:       c.Time,
-		catchUp:    c.CatchUp,
-		metrics:    c.Metrics,
-		tracer:     c.Tracer,
-		log:        c.Logger,
-		latency:    newLatencyTracker(),
-		hedges:     newHedgeBudget(),
-		largeReads: newLargeReadLimiter(),
-		newer:      make(chan newerState, 1),
-		latest:     c.Node.State,
+		self:        c.Node.ID(),
+		node:        c.Node,
+		peers:       c.Peers,
+		pool:        c.Vnodes,
+		time:        c.Time,
+		catchUp:     c.CatchUp,
+		metrics:     c.Metrics,
+		tracer:      c.Tracer,
+		log:         c.Logger,
+		latency:     newLatencyTracker(),
+		hedges:      newHedgeBudget(),
+		largeReads:  newLargeReadLimiter(),
+		newer:       make(chan newerState, 1),
+		wantsJoints: make(chan struct{}, 1),
+		latest:      c.Node.State,
 	}
 	made.readWaves = waves.New(made.beginWave)
 	return made

@@ -149,7 +149,7 @@ func (d *opDriver) step(e replica.Event, spent replica.Spent) {
 		d.c.metrics.ReadRepairs.Add(int64(fx.Repairs))
 	}
 	for _, s := range sends {
-		d.send(s, cmp.Or(fx.Epoch, d.view.Epoch))
+		d.send(s, cmp.Or(fx.Epoch, d.view.Epoch), cmp.Or(fx.Deadline, d.view.Deadline))
 	}
 }
 
@@ -253,12 +253,16 @@ func (d *opDriver) Wake() {
 
 // send sends one message of the op. The answer, or the failure to get one, is passed to d.step.
 // That may happen in another goroutine, or before send returns.
-func (d *opDriver) send(s replica.Send, epoch ring.Epoch) {
+func (d *opDriver) send(s replica.Send, epoch ring.Epoch, deadline time.Time) {
 	env := replica.Envelope{
 		From: d.c.self, To: s.To, Epoch: epoch, Partition: d.view.Partition, Fallback: s.Fallback,
-		Deadline: d.view.Deadline, Message: s.Message,
+		Deadline: deadline, Message: s.Message,
 	}
-	if _, ok := s.Message.(replica.Forward); ok {
+	if s.Partition != nil {
+		env.Partition = *s.Partition
+	}
+	switch s.Message.(type) {
+	case replica.Forward, replica.Transact:
 		d.c.metrics.Forwarded.Inc()
 		env.Trace = d.traceparent
 	}

@@ -9,8 +9,11 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Package quorum type-asserts the Coordinator (its quorum.Peers) to this interface.
-var _ liveness.OwnerWatcher = (*Coordinator)(nil)
+// Package quorum type-asserts the Coordinator (its quorum.Peers) to these interfaces.
+var (
+	_ liveness.OwnerWatcher       = (*Coordinator)(nil)
+	_ liveness.CoordinatorWatcher = (*Coordinator)(nil)
+)
 
 // lockedFailureDetector is the member's failure detector, with the mutex that guards it.
 type lockedFailureDetector struct {
@@ -43,6 +46,20 @@ func (c *Coordinator) OwnersHealth(now time.Time, owners []ring.MemberID) livene
 	c.pings.Unlock()
 	for _, id := range due {
 		c.ping(now, id)
+	}
+	return health
+}
+
+// CoordinatorHealth implements liveness.CoordinatorWatcher.
+func (c *Coordinator) CoordinatorHealth(
+	now time.Time, id ring.MemberID, owners []ring.MemberID, isWaiting bool,
+) liveness.Health {
+	heardAt := c.peers.HeardAt(id)
+	c.pings.Lock()
+	health := c.pings.detector.CoordinatorHealth(now, id, owners, heardAt)
+	c.pings.Unlock()
+	if isWaiting || health != liveness.Healthy {
+		c.OwnersHealth(now, owners)
 	}
 	return health
 }

@@ -15,15 +15,18 @@ import (
 	"github.com/ringd/ringd/replica/txn"
 )
 
-// Transact carries out a transaction over strict keys.
-func (c *Coordinator) Transact(ctx context.Context, r *strict.Request) (strict.Result, error) {
-	v, err := c.view(ctx, r.Keys()[0], replica.Options{Timeout: r.Timeout})
+// Transact carries out a transaction over strict keys. The argument forwarded says that another member has
+// sent it, because this one coordinates the joint writes of its keys.
+func (c *Coordinator) Transact(ctx context.Context, r *strict.Request, forwarded bool) (strict.Result, error) {
+	primary := r.Keys()[0]
+	v, err := c.view(ctx, primary, replica.Options{Timeout: r.Timeout})
 	if err != nil {
 		return strict.Result{}, err
 	}
 	m, cancel := c.strictMember(ctx, v.Deadline, r.Slack())
 	defer cancel()
-	return strict.TransactInQueue(m, r)
+	m.primary = primary
+	return strict.TransactInQueue(m, r, forwarded)
 }
 
 // withIntentResolution wraps the callback of a strict read. If a transaction has locked the key,
@@ -73,7 +76,7 @@ func (c *Coordinator) strictMember(
 	ctx context.Context, deadline time.Time, slack time.Duration,
 ) (_ *transactionHost, cancel func()) {
 	steps, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
-	return &transactionHost{c, ctx, steps, deadline, slack}, cancel
+	return &transactionHost{c: c, caller: ctx, steps: steps, deadline: deadline, slack: slack}, cancel
 }
 
 type transactionHost struct {
@@ -84,6 +87,8 @@ type transactionHost struct {
 	// allows for large values in the request, which delay the liveness pings on the same network
 	// link.
 	slack time.Duration
+	// primary is the transaction's primary key, which names it in traces.
+	primary replica.Key
 }
 
 func (m *transactionHost) Now() time.Time { return clock.Now() }

@@ -131,6 +131,11 @@ func markLost(
 ) (n int, err error) {
 	self := dir.ID()
 	installed := upkeep.ForVnodes(clusterState, self)
+	if clusterState.HasJointWrites && storage.JointsRange().Overlaps(corrupt) {
+		if err := vnode.LoseJoints(b, left, self, installed); err != nil {
+			return 0, err
+		}
+	}
 	for i := range uint32(clusterState.Ring.Partitions()) {
 		p, lost := ring.PartitionID(i), corrupt
 		if !hasName {

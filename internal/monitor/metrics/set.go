@@ -39,6 +39,7 @@ type Set struct {
 	Reaped, Expired, RecordsCorrupt, RecordsRestored                 Counter
 	MovesHandedOver, MovesFailed, MovedObjects, MovedBytes           Counter
 	LockWaits, SharedTransactionReads, KeysSettled                   Counter
+	JointTransactions                                                Counter
 	FeedChanges                                                      Counter
 	RedisWrites, RedisRepeats, RedisTransactions, RedisSharedCommits Counter
 	RedisWaits, RedisSettled                                         Counter

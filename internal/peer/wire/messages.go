@@ -61,6 +61,17 @@ var descriptors = []Descriptor{
 		check:   on(checkReads),
 	},
 	{codec: generated(sizeOfReadsAnswer, packReadsAnswer, unpackReadsAnswer)},
+	{
+		codec:   byHand[peerpb.JointOffer](sizeOfJointOffer, appendJointOffer, parseJointOffer),
+		answers: oneOf(replica.Accepted{}),
+		check:   on(checkJointOffer),
+	},
+	{
+		codec:   generated(sizeOfTransact, packTransact, unpackTransact),
+		answers: oneOf(replica.TransactAnswer{}),
+		check:   on(checkTransact),
+	},
+	{codec: generated(sizeOfTransactAnswer, packTransactAnswer, unpackTransactAnswer), applied: true},
 	{codec: empty[replica.Ping, peerpb.Ping](), answers: oneOf(replica.PingAnswer{})},
 	{codec: generated(noBytes, packPingAnswer, unpackPingAnswer), check: on(checkPingAnswer)},
 

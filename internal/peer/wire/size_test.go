@@ -14,7 +14,7 @@ import (
 
 // The estimated size of a message is an upper bound, even if its numbers have their longest encoding.
 func TestSizeOfLargestNumbers(t *testing.T) {
-	for _, frame := range []*peerpb.Frame{goldenFrame(t), goldenFrame2(t), goldenFrame3(t), goldenFrame6(t), goldenFrameOfCalls(t), goldenFrameOfSteps(t)} {
+	for _, frame := range []*peerpb.Frame{goldenFrame(t), goldenFrame2(t), goldenFrame3(t), goldenFrame6(t), goldenFrameOfCalls(t), goldenFrameOfSteps(t), goldenFrame12Joint(t)} {
 		envs, err := decodeFrame(frame)
 		if err != nil {
 			t.Fatal(err)

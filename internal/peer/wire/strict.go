@@ -13,12 +13,14 @@ func checkPrepare(m replica.Prepare) error { return checkBallot(m.Ballot) }
 func sizeOfPrepare(m replica.Prepare) int { return keyBytes(m.Key) }
 
 func packPrepare(m replica.Prepare) (*peerpb.Prepare, error) {
-	return &peerpb.Prepare{Key: packKey(m.Key), Ballot: uint64(m.Ballot), Verified: m.Verified}, nil
+	return &peerpb.Prepare{Key: packKey(m.Key), Ballot: uint64(m.Ballot), Verified: m.Verified, Revokes: m.Revokes}, nil
 }
 
 func unpackPrepare(m *peerpb.Prepare) (replica.Prepare, error) {
 	key, err := unpackKey(m.GetKey())
-	return replica.Prepare{Key: key, Ballot: causal.Ballot(m.GetBallot()), Verified: m.GetVerified()}, err
+	return replica.Prepare{
+		Key: key, Ballot: causal.Ballot(m.GetBallot()), Verified: m.GetVerified(), Revokes: m.GetRevokes(),
+	}, err
 }
 
 func checkPromise(m replica.Promise) error { return checkRegister(m.Object) }
@@ -26,11 +28,13 @@ func checkPromise(m replica.Promise) error { return checkRegister(m.Object) }
 func sizeOfPromise(m replica.Promise) int { return len(m.Object) }
 
 func packPromise(m replica.Promise) (*peerpb.Promise, error) {
-	return &peerpb.Promise{Object: m.Object, HasClosed: m.HasClosed}, nil
+	return &peerpb.Promise{Object: m.Object, HasClosed: m.HasClosed, IsHeld: m.IsHeld, LacksData: m.LacksData}, nil
 }
 
 func unpackPromise(m *peerpb.Promise) (replica.Promise, error) {
-	return replica.Promise{Object: nilIfEmpty(m.GetObject()), HasClosed: m.GetHasClosed()}, nil
+	return replica.Promise{
+		Object: nilIfEmpty(m.GetObject()), HasClosed: m.GetHasClosed(), IsHeld: m.GetIsHeld(), LacksData: m.GetLacksData(),
+	}, nil
 }
 
 func checkAccept(m replica.Accept) error { return checkRegister(m.Object) }

@@ -28,8 +28,10 @@ func genStrict(t *rapid.T) replica.Message {
 	ballot := causal.Ballot(rapid.Uint64Range(1, math.MaxInt64).Draw(t, "ballot"))
 	register := registerWith(ballot, rapid.IntRange(0, 100).Draw(t, "writes"))
 	return rapid.SampledFrom([]replica.Message{
-		replica.Prepare{Key: genKey(t), Ballot: ballot, Verified: rapid.Bool().Draw(t, "verified")},
+		replica.Prepare{Key: genKey(t), Ballot: ballot, Verified: rapid.Bool().Draw(t, "verified"), Revokes: rapid.Bool().Draw(t, "revokes")},
 		replica.Promise{Object: causal.AppendObject(nil, register), HasClosed: rapid.Bool().Draw(t, "has closed")},
+		replica.Promise{Object: []byte("object"), IsHeld: rapid.Bool().Draw(t, "is held"), LacksData: rapid.Bool().Draw(t, "lacks data")},
+		genJoint(t),
 		replica.Accept{Key: genKey(t), Object: causal.AppendObject(nil, register), IsOffer: rapid.Bool().Draw(t, "is offer")},
 		replica.Accepted{},
 		replica.Outbid{Promised: ballot, Closed: ballot / 2},

@@ -44,11 +44,7 @@ func packStep(s *replica.Step) *peerpb.Step {
 		out.Others = append(out.Others, &peerpb.Step_Lock{Key: packKey(other.Key), Ticket: uint64(other.Ticket)})
 	}
 	for _, c := range s.Conditions {
-		out.Conditions = append(out.Conditions, &peerpb.Step_Condition{
-			Kind:    uint32(c.Kind),
-			Version: uint64(c.Version),
-			Value:   c.Value,
-		})
+		out.Conditions = append(out.Conditions, packCondition(c))
 	}
 	return out
 }
@@ -74,18 +70,29 @@ func unpackStep(s *peerpb.Step) (_ *replica.Step, err error) {
 		out.Others = append(out.Others, replica.Lock{Key: k, Ticket: causal.Ballot(other.GetTicket())})
 	}
 	for _, c := range s.Conditions {
-		if c.GetKind() > uint32(replica.ConditionKindMax) {
-			return nil, fmt.Errorf("%w: decoding transaction step: unknown condition kind %d",
-				ErrMalformed, c.GetKind())
+		condition, err := unpackCondition(c)
+		if err != nil {
+			return nil, err
 		}
-		out.Conditions = append(out.Conditions, replica.Condition{
-			Kind:    replica.ConditionKind(c.GetKind()),
-			Version: causal.Ballot(c.GetVersion()),
-			Value:   nilIfEmpty(c.GetValue()),
-		})
+		out.Conditions = append(out.Conditions, condition)
 	}
 	out.Transaction, err = unpackTransaction(s.Transaction)
 	return out, err
+}
+
+func packCondition(c replica.Condition) *peerpb.Step_Condition {
+	return &peerpb.Step_Condition{Kind: uint32(c.Kind), Version: uint64(c.Version), Value: c.Value}
+}
+
+func unpackCondition(c *peerpb.Step_Condition) (replica.Condition, error) {
+	if c.GetKind() > uint32(replica.ConditionKindMax) {
+		return replica.Condition{}, fmt.Errorf("%w: decoding transaction: unknown condition kind %d", ErrMalformed, c.GetKind())
+	}
+	return replica.Condition{
+		Kind:    replica.ConditionKind(c.GetKind()),
+		Version: causal.Ballot(c.GetVersion()),
+		Value:   nilIfEmpty(c.GetValue()),
+	}, nil
 }
 
 func stepAnswerBytes(a *replica.StepAnswer) int {

@@ -19,12 +19,12 @@ func isDecisive(r *ringdv1.TransactRequest) bool {
 	for _, c := range r.Conditions {
 		if version := causal.Ballot(c.GetVersion()); version != 0 {
 			required := replica.Condition{Kind: replica.IfVersion, Version: version}
-			t.Conditions = append(t.Conditions, strict.Condition{Key: checks.UncheckedKey(c.Key), Condition: required})
+			t.Conditions = append(t.Conditions, replica.KeyCondition{Key: checks.UncheckedKey(c.Key), Condition: required})
 		}
 	}
 	for _, op := range r.Operations {
 		k, action := checks.KeyOfOperation(op)
-		t.Operations = append(t.Operations, strict.Operation{
+		t.Operations = append(t.Operations, replica.Operation{
 			Write: replica.Write{Key: checks.UncheckedKey(k)},
 			IsGet: action == account.Read,
 		})

@@ -132,6 +132,12 @@ var coreRows = []row{
 		outside: []string{xxhash},
 	},
 	{
+		folder: "replica/joint", pure: true, std: pureBans,
+		why:     "joint holds the rules of transactions in one phase, which quorum and vnode carry out",
+		within:  []string{"ring", "replica/causal", "replica", "replica/register"},
+		outside: []string{xxhash},
+	},
+	{
 		folder: "replica/txn", pure: true, std: pureBans,
 		why:    "txn decides how transactions commit, for every kind of key: the model and the simulation run it",
 		within: []string{"replica/causal", "replica"},
@@ -296,7 +302,7 @@ var coreRows = []row{
 		folder: "vnode", pure: true, std: pureBans,
 		why: "vnode is a step machine that the simulator steps too: the world comes in as arguments, and it knows neither quorums nor peers",
 		within: []string{
-			"vnode/internal/readset", "vnode/internal/scan", "ring/...", "replica/causal/...", "replica/crdt/...", "replica", "replica/register", "storage", "vnode/batch", "vnode/cache",
+			"vnode/internal/readset", "vnode/internal/scan", "ring/...", "replica/causal/...", "replica/crdt/...", "replica", "replica/joint", "replica/register", "storage", "vnode/batch", "vnode/cache",
 			"vnode/internal/view", "vnode/internal/records", "vnode/internal/history", "vnode/internal/indexes", "vnode/internal/changelog",
 			"vnode/internal/hints", "vnode/internal/keylog", "vnode/internal/tree", "vnode/internal/versions", "internal/format/jsonpatch", "internal/format/mergepatch", "internal/format/term",
 			"vnode/internal/memberindex", "vnode/internal/unsettled", "vnode/internal/counters",
@@ -419,7 +425,7 @@ var coreRows = []row{
 	{
 		folder: "quorum", pure: true, std: pureBans,
 		why:     "quorum is the step machines of one request: it takes owners and limits from the agreed state, and reaches vnodes by messages only, local ones too",
-		within:  []string{"ring/...", "replica/causal/...", "replica/crdt/...", "replica", "replica/register", "cluster/state", "quorum/liveness", "internal/format/scanpage"},
+		within:  []string{"ring/...", "replica/causal/...", "replica/crdt/...", "replica", "replica/joint", "replica/register", "cluster/state", "quorum/liveness", "internal/format/scanpage"},
 		outside: []string{xxhash},
 		tests:   []string{datadriven, "internal/testing/countertest"},
 	},

@@ -42,9 +42,9 @@ type Simulated struct {
 	// Seed is where the search begins, so that it usually takes one run. If a change of the simulation has outdated
 	// it, the search only takes longer.
 	Seed uint64
-	// Strict, Feeds, Ranges, Indexes, Raise, Sites, Transactions, Batches and StaleOwner say that the search uses runs with only strict
-	// keys, or with these features. Otherwise it uses runs with none of these.
-	Strict, Feeds, Ranges, Indexes, Raise, Sites, Transactions, Batches, StaleOwner bool
+	// Strict, Feeds, Ranges, Indexes, Raise, Sites, Transactions, Batches, Joints and StaleOwner say that the search uses runs with
+	// only strict keys, or with these features. Otherwise it uses runs with none of these.
+	Strict, Feeds, Ranges, Indexes, Raise, Sites, Transactions, Batches, Joints, StaleOwner bool
 	// Violations are substrings of violation texts. The bug counts as found if any of them is reported.
 	Violations []string
 }
@@ -58,7 +58,7 @@ const counted = "increments acknowledged before"
 
 // All returns the plants, by name.
 func All() []Plant {
-	all := slices.Concat(causality, durability, quorums, repairs, moves, once, receipts, dataTypes, readers, callers, inputs, strict, transactions, feeds, versions, trees, newKeys, journal, ranges, indexes, drops, topics, messages, raises, sites, redis)
+	all := slices.Concat(causality, durability, quorums, repairs, moves, once, receipts, dataTypes, readers, callers, inputs, strict, transactions, joint, feeds, versions, trees, newKeys, journal, ranges, indexes, drops, topics, messages, raises, sites, redis)
 	slices.SortFunc(all, func(a, b Plant) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }

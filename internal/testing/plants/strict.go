@@ -79,6 +79,10 @@ var strict = []Plant{
 			File: "replica/register/leader.go",
 			Old:  "o.leads(p.Incarnation, ",
 			New:  "o.leads(p.Slot, ",
+		}, {
+			File: "replica/register/joint.go",
+			Old:  "o.leads(p.Incarnation, ",
+			New:  "o.leads(p.Slot, ",
 		}},
 		Simulated: &Simulated{Strict: true, Seed: 10, Violations: unordered},
 	},

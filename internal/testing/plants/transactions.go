@@ -83,8 +83,16 @@ var transactions = []Plant{
 `,
 		}, {
 			File: "internal/feature/txn/strict/batch.go",
+			Old:  "	changes int\n",
+			New:  "	changes int\n	leader *Place\n",
+		}, {
+			File: "internal/feature/txn/strict/batch.go",
+			Old:  "Item: q}\n",
+			New:  "Item: q}\n	q.leader = p\n",
+		}, {
+			File: "internal/feature/txn/strict/batch.go",
 			Old:  "	for _, p := range batch {\n		t := p.Item.transaction\n",
-			New: `	for _, p := range dropAbandoned(leader.Batch()) {
+			New: `	for _, p := range dropAbandoned(q.leader.Batch()) {
 		t := p.Item.transaction
 		if slices.ContainsFunc(t.keys, func(k replica.Key) bool { _, isRead := found.first[k]; return !isRead }) {
 			continue

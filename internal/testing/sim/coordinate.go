@@ -18,6 +18,7 @@ type quorumDriver struct {
 	incarnation int
 	op          quorum.Op
 	view        quorum.View
+	isJoint     bool // the op is that of a joint write, and has no view
 	finished    bool
 	tick        int // numbers the timers; only the latest one fires
 	done        func(quorum.Result)
@@ -51,7 +52,7 @@ func (f *quorumDriver) step(e replica.Event) {
 	if fx.Hedged {
 		f.m.reach("hedged read")
 	}
-	if fx.Epoch.Compare(f.view.Epoch) > 0 {
+	if fx.Epoch.Compare(f.view.Epoch) > 0 && !f.isJoint {
 		if f.view.Quorums.Linearizable {
 			f.m.reach("strict: write went on with new owners")
 		} else {
@@ -78,14 +79,18 @@ func (f *quorumDriver) step(e replica.Event) {
 		if _, ok := s.Message.(replica.Prepare); ok {
 			f.prepared = append(f.prepared, s)
 		}
+		partition := f.view.Partition
+		if s.Partition != nil {
+			partition = *s.Partition
+		}
 		f.m.ask(replica.Envelope{
 			ID:        uint64(s.Seq),
 			From:      f.m.id,
 			To:        s.To,
 			Epoch:     cmp.Or(fx.Epoch, f.view.Epoch),
-			Partition: f.view.Partition,
+			Partition: partition,
 			Fallback:  s.Fallback,
-			Deadline:  f.view.Deadline,
+			Deadline:  cmp.Or(fx.Deadline, f.view.Deadline),
 			Message:   s.Message,
 		}, s.Seq, f.step)
 	}
@@ -93,6 +98,7 @@ func (f *quorumDriver) step(e replica.Event) {
 
 // observe records which member coordinates a write.
 func (f *quorumDriver) observe(s replica.Send) {
+	f.m.observeJoint(s)
 	switch m := s.Message.(type) {
 	case replica.Coordinate:
 		if s.Fallback {
@@ -156,9 +162,14 @@ func (m *member) receive(env replica.Envelope, reply func(replica.Message)) {
 		m.waits().await(env.From, wait, reply)
 		return
 	}
+	if t, ok := env.Message.(replica.Transact); ok {
+		m.transactForwarded(t, env.Deadline, reply)
+		return
+	}
 	forward, ok := env.Message.(replica.Forward)
 	if !ok {
-		m.submit(env.Partition, vnode.Request{Envelope: env, Reply: reply})
+		executor := vnode.ExecutorOf(&env, len(m.executors))
+		m.submit(ring.PartitionID(executor), vnode.Request{Envelope: env, Reply: reply, Arrived: m.w.now})
 		return
 	}
 	if k := m.w.strictKey(forward.Write.Key); k != nil {

@@ -95,7 +95,8 @@ func (w *world) pickFaults() {
 	for _, i := range w.rng.Perm(len(commonFaults))[:n] {
 		w.faults.kinds = append(w.faults.kinds, commonFaults[i])
 	}
-	if w.rng.IntN(100) < topologyChance {
+	// While slots move, and once the keys have different owners, transactions take locks.
+	if w.rng.IntN(100) < topologyChance && (!w.hasJoints() || w.chance(50)) {
 		w.faults.kinds = append(w.faults.kinds, FaultTopology)
 	}
 	if w.rng.IntN(100) < momentChance {

@@ -5,10 +5,14 @@ import (
 
 	"github.com/ringd/ringd/quorum/liveness"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
-// Package quorum looks for this interface in its Peers.
-var _ liveness.OwnerWatcher = (*member)(nil)
+// Package quorum looks for these interfaces in its Peers.
+var (
+	_ liveness.OwnerWatcher       = (*member)(nil)
+	_ liveness.CoordinatorWatcher = (*member)(nil)
+)
 
 // KeepsWaiting implements liveness.OwnerWatcher.
 func (m *member) KeepsWaiting(now time.Time, w liveness.OwnerWait) bool {
@@ -20,6 +24,15 @@ func (m *member) KeepsWaiting(now time.Time, w liveness.OwnerWait) bool {
 		})
 	}
 	return keepsWaiting
+}
+
+// CoordinatorHealth implements liveness.CoordinatorWatcher.
+func (m *member) CoordinatorHealth(now time.Time, id ring.MemberID, owners []ring.MemberID, isWaiting bool) liveness.Health {
+	health := m.detector.CoordinatorHealth(now, id, owners, time.Time{})
+	if isWaiting || health != liveness.Healthy {
+		m.KeepsWaiting(now, liveness.OwnerWait{Owners: owners, ReadAfter: liveness.AnswerWithin})
+	}
+	return health
 }
 
 // answerPing returns the member's answer to a replica.Ping.

@@ -17,7 +17,7 @@ func (w *world) hasRanges() bool { return w.config.Workloads == WithRanges || w.
 
 // gather answers a replica.MemberScan or a replica.Ranges from the member's own vnodes.
 func (m *member) gather(env replica.Envelope, reply func(replica.Message)) {
-	g, first := ordered.NewFanout(env, executorsPerMember)
+	g, first := ordered.NewFanout(env, len(m.executors))
 	var ask func([]ordered.VnodeRequest)
 	ask = func(asks []ordered.VnodeRequest) {
 		for _, a := range asks {

@@ -162,13 +162,15 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	}
 	switch workloads {
 	case sim.AllWorkloads:
-		soon, later = slices.Concat(soon, feedsWantedSoon, transactionsWantedSoon, batchesWantedSoon), slices.Concat(later, transactionsWanted, feedsWanted, rangesWanted, indexesWanted, raiseWanted, sitesWanted, staleWanted, batchesWanted)
+		soon, later = slices.Concat(soon, feedsWantedSoon, transactionsWantedSoon, batchesWantedSoon), slices.Concat(later, transactionsWanted, feedsWanted, rangesWanted, indexesWanted, raiseWanted, sitesWanted, staleWanted, batchesWanted, jointsWantedSoon)
 	case sim.WithSites:
 		soon, later = sitesWanted, mirrorsWanted
 	case sim.WithTransactions:
 		soon, later = slices.Concat(transactionsWantedSoon, transactionsWanted), nil
 	case sim.WithBatches:
 		soon, later = slices.Concat(batchesWantedSoon, batchesWanted), nil
+	case sim.WithJoints:
+		soon, later = jointsWantedSoon, jointsWanted
 	case sim.WithRaise:
 		soon, later = raiseWanted, nil
 	case sim.WithStaleOwner:
@@ -195,6 +197,16 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	return nil
 }
 
+// The states that runs with joint writes have to get into, within 40 runs and within 1,000.
+var (
+	jointsWantedSoon = []string{
+		"joint: accepted", "joint: aborted", "joint: found accepted", "joint: recovered with one owner",
+		"joint: several transactions", "joint: transaction forwarded", "joint: crash between two steps",
+		"joint: start with a pending record", "joint: start with a decided record",
+	}
+	jointsWanted = []string{"joint: corrupt record"}
+)
+
 // chosenWorkloads returns the workloads that the flag names. A search for a planted bug has the workloads for which the
 // plant's seed was chosen.
 func chosenWorkloads(t *testing.T) sim.Workloads {
@@ -206,6 +218,8 @@ func chosenWorkloads(t *testing.T) sim.Workloads {
 			return sim.WithTransactions
 		case p.Simulated.Batches:
 			return sim.WithBatches
+		case p.Simulated.Joints:
+			return sim.WithJoints
 		case p.Simulated.Sites:
 			return sim.WithSites
 		case p.Simulated.Raise:
@@ -222,8 +236,8 @@ func chosenWorkloads(t *testing.T) sim.Workloads {
 		return sim.WithoutStrict
 	}
 	workloads := sim.Workloads(*only)
-	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithTransactions, sim.WithBatches, sim.WithoutStrict, sim.WithFeeds, sim.WithRanges, sim.WithIndexes, sim.WithRaise, sim.WithSites, sim.WithStaleOwner, sim.ManyMembers}, workloads) {
-		t.Fatalf("-sim.workloads is %q: use all, strict, transactions, batches, others, feeds, ranges, indexes, raise, sites, stale or many", *only)
+	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithTransactions, sim.WithBatches, sim.WithJoints, sim.WithoutStrict, sim.WithFeeds, sim.WithRanges, sim.WithIndexes, sim.WithRaise, sim.WithSites, sim.WithStaleOwner, sim.ManyMembers}, workloads) {
+		t.Fatalf("-sim.workloads is %q: use all, strict, transactions, batches, joints, others, feeds, ranges, indexes, raise, sites, stale or many", *only)
 	}
 	return workloads
 }
@@ -268,6 +282,7 @@ func TestRuns(t *testing.T) {
 			configs = append(configs, sim.DefaultConfig(first+i/feedsEvery, sim.WithRaise)) // its seed chooses the replicas
 			configs = append(configs, sim.DefaultConfig(first+i, sim.WithSites), sim.DefaultConfig(first+i, sim.WithTransactions))
 			configs = append(configs, sim.DefaultConfig(first+i, sim.WithStaleOwner), sim.DefaultConfig(first+i, sim.WithBatches))
+			configs = append(configs, sim.DefaultConfig(first+i/feedsEvery, sim.WithJoints)) // its seed chooses the members
 		}
 	}
 	var all []plannedRun
@@ -431,6 +446,10 @@ func TestSameSeedSameHistoryWithMirrors(t *testing.T) {
 
 func TestSameSeedSameHistoryWithTransactions(t *testing.T) {
 	checkSameHistory(t, sim.DefaultConfig(*seed, sim.WithTransactions), " in a transaction")
+}
+
+func TestSameSeedSameHistoryWithJoints(t *testing.T) {
+	checkSameHistory(t, sim.DefaultConfig(*seed, sim.WithJoints), " in a transaction")
 }
 
 func TestSameSeedSameHistoryWithBatches(t *testing.T) {

@@ -50,6 +50,9 @@ func (w *world) pickStrictKeys() {
 	most := w.config.Replicas
 	for i, n := range [lastingStrictKeys]int{most, most, 3, least + w.rng.IntN(max(1, most-least))} {
 		n = min(n, most)
+		if w.hasJoints() {
+			n = most
+		}
 		w.addStrictKey(replica.Key{Type: fmt.Sprint("strict", n), Bucket: bucket, Key: fmt.Sprint("s", i)}, n)
 	}
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -38,7 +39,7 @@ func (w *world) useStrictKeys() {
 // finalStrict checks that the deleted strict keys are forgotten, and that they stay deleted. It
 // then writes each key once more, which must get a higher version, and checks the whole history.
 func (w *world) finalStrict() {
-	if left := w.strictLeftovers(); left != "" {
+	if left := cmp.Or(w.jointLeftovers(), w.strictLeftovers()); left != "" {
 		w.check.violate("in the end, %s", left)
 	}
 	for _, k := range w.strictKeys {

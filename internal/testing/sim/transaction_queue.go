@@ -8,14 +8,14 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// This file adds a member's queues of transactions to the runs WithBatches.
+// This file adds a member's queues of transactions to the runs WithBatches and WithJoints.
 
 // transactionQueues holds the queues of one process of a member.
 type transactionQueues struct {
 	writers, readers queue.Queue[replica.Key, *strict.Queued]
 }
 
-func (w *world) hasBatches() bool { return w.config.Workloads == WithBatches }
+func (w *world) hasBatches() bool { return w.config.Workloads == WithBatches || w.hasJoints() }
 
 // runCrowds has several clients contend for one key now and then, so that batches form.
 func (w *world) runCrowds() {
@@ -38,7 +38,7 @@ func (h *transactionHost) transact(r *strict.Request) (strict.Result, error) {
 	if w.chance(5) {
 		w.after(w.upTo(100*time.Millisecond), func() { h.hasLeft = true })
 	}
-	return strict.TransactInQueue(h, r)
+	return strict.TransactInQueue(h, r, false)
 }
 
 // AwaitKeys lets all requests contend, unless the run has queues.

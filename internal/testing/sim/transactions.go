@@ -73,15 +73,15 @@ func (c *strictClient) pickTransaction(first *strictKey) *transaction {
 		p.write.Key, p.write.Request = k.key, r.ID
 		if w.chance(conditionChance) {
 			p.condition = len(r.Conditions)
-			r.Conditions = append(r.Conditions, strict.Condition{Key: k.key, Condition: c.pickCondition(p.required)})
+			r.Conditions = append(r.Conditions, replica.KeyCondition{Key: k.key, Condition: c.pickCondition(p.required)})
 			p.require(p.required.value)
 		} else if !writes || w.chance(50) {
 			p.get = len(r.Operations)
-			r.Operations = append(r.Operations, strict.Operation{IsGet: true, Write: replica.Write{Key: k.key}})
+			r.Operations = append(r.Operations, replica.Operation{IsGet: true, Write: replica.Write{Key: k.key}})
 		}
 		if writes {
 			p.put = len(r.Operations)
-			r.Operations = append(r.Operations, strict.Operation{Write: p.write})
+			r.Operations = append(r.Operations, replica.Operation{Write: p.write})
 		}
 		t.parts = append(t.parts, p)
 	}

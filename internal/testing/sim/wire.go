@@ -39,8 +39,9 @@ func (m *member) ask(env replica.Envelope, seq uint32, then func(replica.Event))
 	answers, arrived := 0, 0
 	w.net.carry(from, to, func() {
 		_, isForward := env.Message.(replica.Forward)
+		_, isTransaction := env.Message.(replica.Transact)
 		arrived++
-		if arrived > 1 && isForward {
+		if arrived > 1 && (isForward || isTransaction) {
 			return // real streams never duplicate a message, and only forwarded writes rely on that
 		}
 		if !to.alive(incarnation) || to.heardStarts[from] > starts {

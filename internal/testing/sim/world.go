@@ -46,6 +46,8 @@ const (
 	// WithBatches is WithTransactions with the members' queues, in which transactions share reads. Most
 	// requests go to one member. The queues spare most conflicts, so WithTransactions goes without them.
 	WithBatches Workloads = "batches"
+	// WithJoints is WithBatches with joint writes. The keys begin with the same three owners.
+	WithJoints Workloads = "joints"
 	// WithoutStrict has neither strict keys nor the faults that aim at them. So a change to these
 	// does not alter what a seed stands for.
 	WithoutStrict Workloads = "others"
@@ -68,7 +70,7 @@ const (
 
 // HasOnlyStrict reports whether all keys of a run are strict.
 func (w Workloads) HasOnlyStrict() bool {
-	return w == OnlyStrict || w == WithTransactions || w == WithBatches
+	return w == OnlyStrict || w == WithTransactions || w == WithBatches || w == WithJoints
 }
 
 // DefaultConfig returns a run of one minute with five members, a few busy clients, and faults
@@ -108,6 +110,13 @@ func DefaultConfig(seed uint64, workloads Workloads) Config {
 		if seed%3 == 0 {
 			c.Members, c.Replicas = 6, 5
 		}
+	}
+	if workloads == WithJoints {
+		shapes := [...][2]int{{3, 0}, {4, 0}, {5, 0}, {3, 0}, {4, 0}, {5, 5}}
+		shape := shapes[seed%uint64(len(shapes))]
+		c.Members = shape[0]
+		c.Replicas = 3
+		c.RaiseTo = shape[1]
 	}
 	return c
 }
@@ -203,6 +212,9 @@ func Run(config Config) (Report, error) {
 	w.check = newChecker(w)
 	if err := w.build(); err != nil {
 		return Report{}, err
+	}
+	if w.hasJoints() {
+		w.alignStrictKeys()
 	}
 	w.scheduleFaults()
 	w.runRaise()

@@ -79,26 +79,46 @@ func (w *transactionWatch) update(id ring.PartitionID, k replica.Key, o causal.O
 	if v == nil {
 		return
 	}
-	was, isKnown := v.keys[k]
-	if !register.SpansKeys(k, o) {
-		if was == keySpans {
-			v.keys[k] = keySettled
-		}
-		return
+	if register.SpansKeys(k, o) {
+		w.set(v, k, keySpans)
+	} else if v.keys[k] == keySpans {
+		v.keys[k] = keySettled
 	}
-	if !isKnown {
+}
+
+func (w *transactionWatch) set(v *vnodeTransactionWatch, k replica.Key, state watchedKeyState) {
+	if _, isKnown := v.keys[k]; !isKnown {
 		w.bytes += watchedBytesOf(k)
 	}
-	v.keys[k] = keySpans
+	v.keys[k] = state
 	if w.isFull() {
 		clear(w.vnodes)
 	}
 }
 
-// UpdateWatches tells the watches that the object of k has changed to o.
-func (u *Keys) UpdateWatches(k replica.Key, o causal.Object) {
+// UpdateWatches tells the watches that the object of k has changed.
+func (u *Keys) UpdateWatches(k replica.Key, before, after causal.Object) {
 	for _, w := range u.watches.list {
-		w.update(u.batch.ID, k, o)
+		w.update(u.batch.ID, k, after)
+	}
+	if len(u.watches.list) > 0 && marksOf(before) != marksOf(after) {
+		u.ReportJoint(k) // a joint write may also arrive by anti-entropy, or within a later state
+	}
+}
+
+func marksOf(o causal.Object) (marks [causal.JointOwners]causal.Ballot) {
+	if s := o.State(); s != nil {
+		return s.State.Marks
+	}
+	return marks
+}
+
+// ReportJoint has the watches report k, which a joint write has stored.
+func (u *Keys) ReportJoint(k replica.Key) {
+	for _, w := range u.watches.list {
+		if v := w.vnodes[u.batch.ID]; v != nil && v.keys[k] != keySpans {
+			w.set(v, k, keySettled)
+		}
 	}
 }
 

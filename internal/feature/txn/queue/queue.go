@@ -70,6 +70,7 @@ func (q *Queue[K, T]) Leave(r *Request[K, T]) {
 	switch r.status {
 	case Following:
 		r.status = Left
+		r.hasLeftBatch = true
 	case Waiting:
 		r.status = Left
 		for _, l := range r.lines {

@@ -29,10 +29,11 @@ type Request[K comparable, T any] struct {
 	// Notify is called whenever the queue has changed the status. It must not block, or call the queue.
 	Notify func()
 
-	status      Status
-	hasWaited   bool
-	lines       []*line[K, T]      // one for each distinct key
-	reservation *reservation[K, T] // set while the request leads
+	status       Status
+	hasWaited    bool
+	hasLeftBatch bool
+	lines        []*line[K, T]      // one for each distinct key
+	reservation  *reservation[K, T] // set while the request leads
 	// isCandidate is set while the request is in the list that Queue.reserveKeys works through.
 	isCandidate bool
 }
@@ -42,6 +43,10 @@ func (r *Request[K, T]) Status() Status { return r.status }
 
 // HasWaited reports whether the request found one of its keys in use.
 func (r *Request[K, T]) HasWaited() bool { return r.hasWaited }
+
+// HasLeftBatch reports whether the request has left while it was Following, so that its leader may still
+// do its work.
+func (r *Request[K, T]) HasLeftBatch() bool { return r.hasLeftBatch }
 
 // Batch returns the requests that a Leading request works for, including itself. Those with a key in
 // common are in the order of their arrival. Any but the leader may leave at any time.

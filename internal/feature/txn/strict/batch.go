@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/feature/txn/queue"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/joint"
 	"github.com/ringd/ringd/replica/txn"
 )
 
@@ -29,6 +31,14 @@ type QueueingMember interface {
 	Detached(deadline time.Time) (_ Member, cancel func())
 	// CountShared counts transactions that one read has answered together.
 	CountShared(transactions int)
+	// JointView returns what the ops of a joint write need to know, with the request's deadline.
+	JointView() quorum.JointView
+	// Run runs an op of a joint write, and returns its result. The op may go on afterwards.
+	Run(quorum.Op) quorum.Result
+	// AllowJointWrites has the cluster state allow joint writes, in the background, if all members can.
+	AllowJointWrites()
+	// CountJoint counts transactions that one joint write has carried out.
+	CountJoint(transactions int)
 }
 
 // A Queue orders the transactions that need the same keys. Await blocks a transaction until it leads a
@@ -51,6 +61,11 @@ type Queued struct {
 	changes int
 	// answer is nil unless a batch has answered the transaction.
 	answer *sharedAnswer
+
+	// owners is zero unless the transaction may take part in a joint write (see joint.go).
+	owners joint.Owners
+	// leftOut counts the joint writes that have not carried the transaction out.
+	leftOut int
 }
 
 // A sharedAnswer is what a batch has found for one of its transactions.
@@ -78,8 +93,9 @@ func StartBy(now, deadline time.Time) time.Time { return deadline.Add(-deadline.
 // another request, so three quarters of the time remain for a read of its own.
 func shareUntil(now, deadline time.Time) time.Time { return now.Add(deadline.Sub(now) / 4) }
 
-// TransactInQueue is like Transact, but shares reads with the transactions that wait for the same keys.
-func TransactInQueue(m QueueingMember, r *Request) (Result, error) {
+// TransactInQueue is like Transact, but commits in a joint write if it can, and shares work with the
+// transactions that wait for the same keys. isForwarded says that another member has sent r.
+func TransactInQueue(m QueueingMember, r *Request, isForwarded bool) (Result, error) {
 	t := newTransaction(m, r)
 	q := &Queued{transaction: t, member: m}
 	p := &Place{Keys: t.keys, Shares: true, Deadline: m.Deadline(), Item: q}
@@ -88,7 +104,11 @@ func TransactInQueue(m QueueingMember, r *Request) (Result, error) {
 		return t.run()
 	case t.onlyReads():
 		return q.read(p)
-	case r.IsDecisive() && !r.Once && !r.Repeated:
+	}
+	if answer := q.routeToCoordinator(isForwarded); answer != nil {
+		return answer.result, answer.err
+	}
+	if q.isJoint() || r.IsDecisive() && !r.Once && !r.Repeated {
 		return q.write(p)
 	}
 	// Either the requests before it will hardly make its conditions fail, or its answer speaks for other
@@ -139,7 +159,7 @@ func (t *transaction) snapshotQueued(readers Queue, p *Place) (_ Result, isSnaps
 func (q *Queued) leadReaders(readers Queue, p *Place) {
 	var again []*Place
 	defer func() { readers.End(p, nil, again) }()
-	changed, _ := q.answerByReading(p, smallMax)
+	changed, _ := q.answerByReading(dropAbandoned(p.Batch()), smallMax)
 	for _, other := range changed {
 		other.Item.changes++
 		if other.Item.changes < sharedSnapshotTries {
@@ -148,8 +168,9 @@ func (q *Queued) leadReaders(readers Queue, p *Place) {
 	}
 }
 
-// write executes a transaction that requires a version of a key that it writes. If it has to wait, an
-// earlier one probably replaces that version, so it is checked by a read before it takes locks.
+// write executes a transaction that may take part in a joint write, or that requires a version of a key
+// that it writes. If the latter has to wait, an earlier one probably replaces that version, so it is
+// checked by a read before it takes locks.
 func (q *Queued) write(p *Place) (Result, error) {
 	t := q.transaction
 	writers, _ := q.member.Queues()
@@ -161,8 +182,8 @@ func (q *Queued) write(p *Place) (Result, error) {
 		case status == queue.Done:
 			return t.run()
 		case status == queue.Left:
-			return Result{}, txn.ErrBusy
-		case p.Shares && p.HasWaited():
+			return Result{}, txn.WithOutcome(txn.ErrBusy, q.isJoint() && p.HasLeftBatch())
+		case p.Shares && (p.HasWaited() || q.isJoint()):
 			q.leadWriters(writers, p)
 		case q.member.HasLeft():
 			writers.End(p, nil, nil)
@@ -173,12 +194,31 @@ func (q *Queued) write(p *Place) (Result, error) {
 	}
 }
 
-// leadWriters refuses the writers of a batch whose conditions fail. Of the others, some that have no key
-// in common take their locks next. That makes most of the rest stale, so these share another read.
+// leadWriters works for the oldest writer of a batch, and for those that can share that work: a joint
+// write on the same owners, or a read. It puts the others back.
 func (q *Queued) leadWriters(writers Queue, p *Place) {
-	var alone, again []*Place
-	defer func() { writers.End(p, alone, again) }()
-	holding, undecided := q.answerByReading(p, headOnly)
+	var batch, others, alone, again []*Place
+	defer func() { writers.End(p, alone, append(others, again...)) }()
+	for _, other := range dropAbandoned(p.Batch()) {
+		if len(batch) == 0 || other.Item.owners == batch[0].Item.owners {
+			batch = append(batch, other)
+		} else {
+			others = append(others, other)
+		}
+	}
+	switch {
+	case len(batch) == 0:
+	case batch[0].Item.isJoint():
+		alone, again = q.commitJointly(batch)
+	default:
+		alone, again = q.refuseByReading(batch)
+	}
+}
+
+// refuseByReading refuses the writers of a batch whose conditions fail. Of the others, some that have no
+// key in common take their locks next. That makes most of the rest stale, so these share another read.
+func (q *Queued) refuseByReading(batch []*Place) (alone, again []*Place) {
+	holding, undecided := q.answerByReading(batch, headOnly)
 	alone = undecided
 	isTaken := make(map[replica.Key]bool)
 	for _, other := range holding {
@@ -191,12 +231,13 @@ func (q *Queued) leadWriters(writers Queue, p *Place) {
 			isTaken[k] = true
 		}
 	}
+	return alone, again
 }
 
 // answerByReading answers as many transactions of the leader's batch as it can with one sharedRead. It
 // returns the others: those whose conditions hold, and those of which the read tells nothing.
-func (q *Queued) answerByReading(leader *Place, bytesMax int) (holding, undecided []*Place) {
-	batch, deadline := dropAbandoned(leader.Batch()), leader.Deadline
+func (q *Queued) answerByReading(batch []*Place, bytesMax int) (holding, undecided []*Place) {
+	deadline := q.member.Deadline()
 	if len(batch) == 0 {
 		return nil, nil
 	}

@@ -59,11 +59,11 @@ func (c *cluster) caller(text string) *caller {
 		switch verb {
 		case "unchanged":
 			version := register.Version(register.ContextFor(found))
-			r.Conditions = append(r.Conditions, Condition{key(name), replica.Condition{Kind: replica.IfVersion, Version: version}})
+			r.Conditions = append(r.Conditions, replica.KeyCondition{Key: key(name), Condition: replica.Condition{Kind: replica.IfVersion, Version: version}})
 		case "equal":
-			r.Conditions = append(r.Conditions, Condition{key(name), replica.Condition{Kind: replica.IfValue, Value: found.State().Value}})
+			r.Conditions = append(r.Conditions, replica.KeyCondition{Key: key(name), Condition: replica.Condition{Kind: replica.IfValue, Value: found.State().Value}})
 		default:
-			r.Operations = append(r.Operations, Operation{verb == "get", replica.Write{Key: key(name), Value: []byte("new")}})
+			r.Operations = append(r.Operations, replica.Operation{IsGet: verb == "get", Write: replica.Write{Key: key(name), Value: []byte("new")}})
 		}
 	}
 	return &caller{host: &host{cluster: c, deadline: time.Now().Add(timeout)}, request: r}
@@ -74,7 +74,7 @@ func (c *caller) copy() *caller { return &caller{host: c.host, request: c.reques
 
 func (c *caller) send() {
 	began := time.Now()
-	result, err := TransactInQueue(c.host, &c.request)
+	result, err := TransactInQueue(c.host, &c.request, false)
 	c.took = time.Since(began)
 	var values []string
 	for _, s := range result.States {

@@ -6,11 +6,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/feature/txn/turns"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/register"
+	"github.com/ringd/ringd/ring"
 )
 
 // callTakes is how long each read or write of a cluster takes, in the time of a synctest bubble.
@@ -76,6 +78,15 @@ func (h *host) Queues() (writers, readers Queue)         { return &h.writers, &h
 func (h *host) Deadline() time.Time                      { return h.deadline }
 func (h *host) HasLeft() bool                            { return h.hasLeft }
 func (h *host) CountShared(n int)                        { h.shared.Add(int64(n)) }
+
+// JointView has no bucket types, so no transaction can use a joint write.
+func (h *host) JointView() quorum.JointView {
+	return quorum.JointView{Latest: func() *state.State { return &state.State{Ring: new(ring.Ring)} }}
+}
+
+func (h *host) Run(quorum.Op) quorum.Result { panic("a joint write without three owners") }
+func (h *host) AllowJointWrites()           {}
+func (h *host) CountJoint(int)              {}
 
 func (h *host) Detached(deadline time.Time) (Member, func()) {
 	return &host{cluster: h.cluster, deadline: deadline}, func() {}

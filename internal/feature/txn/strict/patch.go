@@ -30,13 +30,13 @@ func (t *transaction) refuseFailedPatches(writes []replica.Write, answers []txn.
 
 // positionOfPatch returns the position of the operation that patches k, or -1.
 func (r *Request) positionOfPatch(k replica.Key) int {
-	return slices.IndexFunc(r.Operations, func(op Operation) bool { return op.Key == k && op.Patch != nil })
+	return slices.IndexFunc(r.Operations, func(op replica.Operation) bool { return op.Key == k && op.Patch != nil })
 }
 
 // getsPatchedValue reports whether the request reads k after it has patched k.
 func (r *Request) getsPatchedValue(k replica.Key) bool {
 	i := r.positionOfPatch(k)
-	return i >= 0 && slices.ContainsFunc(r.Operations[i+1:], func(op Operation) bool { return op.Key == k })
+	return i >= 0 && slices.ContainsFunc(r.Operations[i+1:], func(op replica.Operation) bool { return op.Key == k })
 }
 
 // stagedReadsMax is how many staged values are read concurrently. A read can't leave out a staged

@@ -71,7 +71,7 @@ func (t *transaction) readForConditions(keys []replica.Key) (readResults, error)
 // mayEqual reports whether a condition compares k with a value of the given size. If not, the
 // conditions can be checked without fetching k's value.
 func (t *transaction) mayEqual(k replica.Key, size int) bool {
-	return slices.ContainsFunc(t.request.Conditions, func(c Condition) bool {
+	return slices.ContainsFunc(t.request.Conditions, func(c replica.KeyCondition) bool {
 		return c.Key == k && c.Kind == replica.IfValue && len(c.Value) == size
 	})
 }

@@ -18,52 +18,11 @@ const (
 	BytesMax = 4 << 20
 )
 
-// A Request is a client's transaction. It must name at least one key, and may write each key at
-// most once.
-type Request struct {
-	Conditions []Condition
-	Operations []Operation
-	// ID is the same for all attempts of the request, and not zero.
-	ID causal.RequestID
-	// Once requests exactly-once execution: the transaction's primary key remembers ID for the time set
-	// by once_window.
-	Once bool
-	// Repeated marks a retry whose earlier attempt may have been applied, or may still be. Failed
-	// conditions are then reported only once it is certain that no attempt was or will be applied.
-	Repeated bool
-	// KeepsRefusal lets the primary key record that a retry of this request was rejected, so that a
-	// delayed attempt can't commit afterwards. It requires the field Once. See replica.Write.
-	KeepsRefusal bool
-	// Timeout is the request's timeout. 0 means the timeout of the first key's bucket type.
-	Timeout time.Duration
-}
+// A Request is a client's transaction, with the methods that carrying it out needs.
+type Request replica.Transact
 
-// A Condition is a precondition on one key. It is checked before any of the transaction's
-// operations.
-type Condition struct {
-	Key replica.Key
-	replica.Condition
-}
-
-// An Operation is a get, a put, a patch or a delete. Only the fields Key, Delete, Value, Patch,
-// ContentType, Meta and Expiry of the embedded Write are used.
-type Operation struct {
-	IsGet bool
-	replica.Write
-}
-
-// A Result is the outcome of a transaction.
-type Result struct {
-	// Failed lists the positions of the conditions that don't hold, in order. If there are any, the
-	// transaction has had no effect.
-	Failed []int
-	// IsReplay is set if an earlier attempt of the request has already committed. The field States is
-	// then empty.
-	IsReplay bool
-	// States[i] is the state of operation i's key just after that operation, or nil if the key has no
-	// value. Only the state of a get is complete: of the others, use the version.
-	States []*causal.Sibling
-}
+// A Result is the outcome of a Request.
+type Result replica.TransactAnswer
 
 // Keys returns the distinct keys of the request. The first is the primary key, which records
 // whether the transaction commits. The rest are sorted.
@@ -104,17 +63,21 @@ const slackMax = time.Second
 // Slack returns the extra time allowed for the request's steps, in proportion to the size of the
 // values that it writes.
 func (r *Request) Slack() time.Duration {
-	bytes := 0
+	return (slackMax * time.Duration(r.bytes()) / BytesMax).Truncate(time.Millisecond)
+}
+
+// bytes returns the size of the values that the request writes.
+func (r *Request) bytes() (total int) {
 	for i := range r.Operations {
-		bytes += len(r.Operations[i].Value)
+		total += len(r.Operations[i].Value)
 	}
-	return (slackMax * time.Duration(bytes) / BytesMax).Truncate(time.Millisecond)
+	return total
 }
 
 // IsDecisive reports whether the request has a version condition on a key that it writes. Versions
 // are never reused, so such a request takes effect at most once, however often it is sent.
 func (r *Request) IsDecisive() bool {
-	return slices.ContainsFunc(r.Conditions, func(c Condition) bool {
+	return slices.ContainsFunc(r.Conditions, func(c replica.KeyCondition) bool {
 		return c.Kind == replica.IfVersion && r.isWritten(c.Key)
 	})
 }
@@ -135,7 +98,7 @@ func (r *Request) writeOf(k replica.Key) *replica.Write {
 
 // versionOf returns the version that the request requires of k, or 0.
 func (r *Request) versionOf(k replica.Key) causal.Ballot {
-	i := slices.IndexFunc(r.Conditions, func(c Condition) bool { return c.Key == k && c.Kind == replica.IfVersion })
+	i := slices.IndexFunc(r.Conditions, func(c replica.KeyCondition) bool { return c.Key == k && c.Kind == replica.IfVersion })
 	if i >= 0 {
 		return r.Conditions[i].Version
 	}
@@ -154,6 +117,6 @@ func (r *Request) conditionsOf(k replica.Key) (positions []int) {
 
 // getsOldValue reports whether the request reads k before it writes k.
 func (r *Request) getsOldValue(k replica.Key) bool {
-	i := slices.IndexFunc(r.Operations, func(op Operation) bool { return op.Key == k })
+	i := slices.IndexFunc(r.Operations, func(op replica.Operation) bool { return op.Key == k })
 	return i >= 0 && r.Operations[i].IsGet
 }

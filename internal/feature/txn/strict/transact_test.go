@@ -34,7 +34,7 @@ func TestASlowTransactionSeesItsOwnWrites(t *testing.T) {
 	for _, ttl := range []time.Duration{4 * time.Second, -time.Second} {
 		m := &slowMember{now: time.Unix(1000, 0)}
 		k := replica.Key{Type: "t", Bucket: "b", Key: "k"}
-		result, err := Transact(m, &Request{Operations: []Operation{
+		result, err := Transact(m, &Request{Operations: []replica.Operation{
 			{Write: replica.Write{Key: k, Value: []byte("v"), Expiry: m.now.Add(ttl).UnixMilli()}},
 			{Write: replica.Write{Key: k}, IsGet: true},
 		}})

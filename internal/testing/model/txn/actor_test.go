@@ -44,9 +44,9 @@ func transaction(name string, pauses int) actor {
 		if condition, ok := map[string]replica.Condition{
 			"unchanged": {Kind: replica.IfVersion, Version: firstVersion}, "absent": {Kind: replica.IfAbsent}, "exists": {Kind: replica.IfExists},
 		}[verb]; ok {
-			r.Conditions = append(r.Conditions, strict.Condition{Key: w.Key, Condition: condition})
+			r.Conditions = append(r.Conditions, replica.KeyCondition{Key: w.Key, Condition: condition})
 		} else {
-			r.Operations = append(r.Operations, strict.Operation{IsGet: verb == "get", Write: w})
+			r.Operations = append(r.Operations, replica.Operation{IsGet: verb == "get", Write: w})
 		}
 	}
 	return actor{name: name, request: r, run: strict.Transact, pauses: pauses}

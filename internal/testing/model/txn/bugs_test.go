@@ -110,7 +110,7 @@ func (b bug) run(a actor, m *member) (strict.Result, error) {
 }
 
 // lockingPrimaryLast has a transaction lock the key of its one condition before its primary, and not after it.
-func lockingPrimaryLast(ask func([]call) []quorum.Result, conditions []strict.Condition) func([]call) []quorum.Result {
+func lockingPrimaryLast(ask func([]call) []quorum.Result, conditions []replica.KeyCondition) func([]call) []quorum.Result {
 	var early []quorum.Result
 	return func(calls []call) []quorum.Result {
 		switch c := calls[0]; {

@@ -29,7 +29,7 @@ func valueIn(s *causal.Sibling) value {
 // shows reports whether v is what a client should see of want. A deletion has no version for a client.
 func (v value) shows(want value) bool { return v == want || v.text == "" && want.text == "" }
 
-func (v value) meets(c strict.Condition) bool {
+func (v value) meets(c replica.KeyCondition) bool {
 	switch c.Kind {
 	case replica.IfVersion:
 		return v.text != "" && v.version == c.Version
@@ -46,7 +46,7 @@ type epoch struct {
 	values [keysMax]value
 }
 
-func (e epoch) breaks(c strict.Condition) bool { return !e.values[indexOf(c.Key)].meets(c) }
+func (e epoch) breaks(c replica.KeyCondition) bool { return !e.values[indexOf(c.Key)].meets(c) }
 
 // explains reports whether a request can begin in e, and return these states. After is the epoch in which it ends.
 func (e epoch) explains(r *strict.Request, states []*causal.Sibling, after epoch) bool {
@@ -134,7 +134,7 @@ func (m *model) judge(s *state, actor int, result strict.Result, err error) erro
 			}
 		}
 		return nil
-	case !slices.ContainsFunc(r.Operations, func(op strict.Operation) bool { return !op.IsGet }):
+	case !slices.ContainsFunc(r.Operations, func(op replica.Operation) bool { return !op.IsGet }):
 		if !slices.ContainsFunc(during, func(e epoch) bool {
 			return !slices.ContainsFunc(r.Conditions, e.breaks) && e.explains(r, result.States, e)
 		}) {

@@ -1,0 +1,114 @@
+package strict
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/joint"
+)
+
+// This file commits transactions in joint writes (see package joint). A transaction goes to the
+// coordinator of its keys, and waits in that member's queue. The leader of each batch commits all of it
+// in one joint write. What a joint write can't do takes locks, in the same queue.
+
+const (
+	// jointBytesMax bounds the values of a transaction that may take part in a joint write.
+	jointBytesMax = joint.BytesMax / 2
+	// jointTries is how many joint writes may leave a transaction out before it takes locks.
+	jointTries = 2
+	// jointRetryAfter is the pause after a joint write that has carried out nothing. It lets another
+	// owner's write, or the release of a lock, reach the coordinator.
+	jointRetryAfter = time.Millisecond
+)
+
+func (q *Queued) isJoint() bool { return q.owners != joint.Owners{} }
+
+// routeToCoordinator sets q.owners if this member may commit the transaction in a joint write. If
+// another member may, it sends the transaction there, and returns the answer. Otherwise it returns nil.
+//
+// A retry always takes locks: its answer speaks for other attempts too, which only a step at the primary
+// key can rule out.
+func (q *Queued) routeToCoordinator(isForwarded bool) *sharedAnswer {
+	t := q.transaction
+	r := t.request
+	if r.Repeated || r.bytes() > jointBytesMax {
+		return nil
+	}
+	v := q.member.JointView()
+	plan, ok := v.Plan(t.Now(), t.keys)
+	switch {
+	case !ok:
+	case !plan.IsAllowed:
+		q.member.AllowJointWrites()
+	case plan.Owners.Coordinator() == v.Self:
+		q.owners = plan.Owners
+	case !isForwarded:
+		result := q.member.Run(quorum.NewTransactForward(v, plan, (*replica.Transact)(r), r.Once || r.IsDecisive()))
+		return answerIn(result, 0)
+	}
+	return nil
+}
+
+// answerIn returns the answer to the transaction with the given position in an op's result, or nil if
+// that transaction has had no effect yet.
+func answerIn(r quorum.Result, i int) *sharedAnswer {
+	switch {
+	case r.Err != nil:
+		return &sharedAnswer{err: new(*r.Err)}
+	case len(r.Transactions) > 0 && r.Transactions[i] != nil:
+		return &sharedAnswer{result: Result(*r.Transactions[i])}
+	}
+	return nil
+}
+
+// commitJointly commits a batch in one joint write. Of the transactions that this leaves out, it returns
+// those that take locks next, and those that try again.
+func (q *Queued) commitJointly(batch []*Place) (alone, again []*Place) {
+	v := q.member.JointView()
+	plan, ok := v.Plan(q.member.Now(), keysOf(batch))
+	if !ok || plan.Owners.Coordinator() != v.Self {
+		return batch, nil
+	}
+	transactions := make([]replica.JointTransaction, len(batch))
+	for i, p := range batch {
+		t := p.Item.transaction
+		transactions[i] = replica.JointTransaction{
+			Transact:   (*replica.Transact)(t.request),
+			Primary:    t.keys[0],
+			IsDecisive: t.request.IsDecisive(),
+		}
+	}
+	result := q.member.Run(quorum.NewJointWrite(v, plan, transactions))
+	for i, p := range batch {
+		if p.Item.answer = answerIn(result, i); p.Item.answer != nil {
+			continue
+		}
+		p.Item.leftOut++
+		if len(alone) == 0 && p.Item.leftOut >= jointTries {
+			// Only the oldest takes locks. If all did, their locks would keep the next batches out too.
+			alone = append(alone, p)
+		} else {
+			again = append(again, p)
+		}
+	}
+	if result.Err == nil {
+		q.member.CountJoint(len(batch) - len(alone) - len(again))
+	}
+	if len(again) == len(batch) {
+		q.member.Pause(jointRetryAfter)
+	}
+	return alone, again
+}
+
+// keysOf returns the distinct keys of a batch.
+func keysOf(batch []*Place) []replica.Key {
+	if len(batch) == 1 {
+		return batch[0].Keys
+	}
+	var keys []replica.Key
+	for _, p := range batch {
+		keys = append(keys, p.Keys...)
+	}
+	return distinct(keys)
+}

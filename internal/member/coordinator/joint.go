@@ -1,0 +1,92 @@
+package coordinator
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// allowJointsWithin bounds one attempt to allow joint writes in the cluster state, and allowJointsEvery is
+// the pause after it.
+const (
+	allowJointsWithin = 5 * time.Second
+	allowJointsEvery  = time.Second
+)
+
+// RunJoints recovers the joint writes that were pending when the member started. It also allows joint
+// writes in the cluster state once a transaction could use one. When ctx ends, it ends all joint writes.
+func (c *Coordinator) RunJoints(ctx context.Context) {
+	defer c.hasStopped.Store(true)
+	if c.pool != nil {
+		for _, pending := range c.pool.PendingJoints() {
+			op := quorum.NewJointRecovery(c.jointView(time.Time{}), pending)
+			c.launch(stoppableOp{op, c}, quorum.View{}, waiter{ctx: ctx, kind: metrics.Put})
+		}
+	}
+	for {
+		select {
+		case <-c.wantsJoints:
+			c.allowJoints(ctx)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (c *Coordinator) allowJoints(ctx context.Context) {
+	if s := c.node.State(); s.HasJointWrites || !s.Has(state.CapabilityJointWrites) {
+		return
+	}
+	attempt, cancel := context.WithTimeout(ctx, allowJointsWithin)
+	defer cancel()
+	if err := c.node.Apply(attempt, state.Command{BeginJointWrites: true}); err != nil {
+		clock.Sleep(ctx, allowJointsEvery) // transactions take locks meanwhile, and ask again
+	}
+}
+
+func (c *Coordinator) jointView(deadline time.Time) quorum.JointView {
+	return quorum.JointView{Self: c.self, Latest: c.latest, Peers: c, Deadline: deadline}
+}
+
+// stoppableOp is an op without an end of its own, which ends when the member has stopped.
+type stoppableOp struct {
+	quorum.Op
+	c *Coordinator
+}
+
+// Step implements quorum.Op.
+func (o stoppableOp) Step(now time.Time, e replica.Event) quorum.Effects {
+	if _, isTick := e.(replica.Tick); !isTick || !o.c.hasStopped.Load() {
+		return o.Op.Step(now, e)
+	}
+	stopped := &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true, Message: "the member is stopping"}
+	return quorum.Effects{Result: &quorum.Result{Err: stopped}, Finished: true}
+}
+
+func (m *transactionHost) JointView() quorum.JointView { return m.c.jointView(m.deadline) }
+
+func (m *transactionHost) Run(op quorum.Op) quorum.Result {
+	// The op keeps the deadline itself, and may work for other requests too.
+	w := waiter{ctx: context.WithoutCancel(m.caller), kind: metrics.Put, key: m.primary}
+	result, _ := Await(func(done func(quorum.Result, error)) {
+		w.done = done
+		m.c.launch(stoppableOp{op, m.c}, quorum.View{}, w)
+	})
+	return result
+}
+
+func (m *transactionHost) AllowJointWrites() {
+	select {
+	case m.c.wantsJoints <- struct{}{}:
+	default:
+	}
+}
+
+func (m *transactionHost) CountJoint(transactions int) {
+	m.c.metrics.JointTransactions.Add(int64(transactions))
+}

@@ -1,0 +1,75 @@
+package quorum
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/quorum/liveness"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/joint"
+	"github.com/ringd/ringd/ring"
+)
+
+// JointView is what the ops of a joint write know about the cluster. They need no View: their effects
+// name the epochs, deadlines and partitions of their messages.
+type JointView struct {
+	Self ring.MemberID
+	// Latest returns the member's current cluster state, and must not block.
+	Latest func() *state.State
+	Peers  JointPeers
+	// Deadline is the clients' deadline.
+	Deadline time.Time
+}
+
+// JointPeers is what a member has found out about the other owners of a joint write.
+type JointPeers interface {
+	Peers
+	liveness.CoordinatorWatcher
+}
+
+// A JointPlan says where the keys of a joint write are.
+type JointPlan struct {
+	Owners joint.Owners
+	// IsAllowed is state.State.HasJointWrites.
+	IsAllowed bool
+	keys      []replica.JointState
+	epoch     ring.Epoch
+}
+
+// Plan returns the plan of a joint write on the given keys. It reports false unless they have the same
+// three owners, none of their slots is moving, and the coordinator and another owner work.
+func (v *JointView) Plan(now time.Time, keys []replica.Key) (plan JointPlan, ok bool) {
+	clusterState := v.Latest()
+	plan = JointPlan{
+		IsAllowed: clusterState.HasJointWrites,
+		keys:      make([]replica.JointState, len(keys)),
+		epoch:     clusterState.Ring.Epoch(),
+	}
+	for i, k := range keys {
+		t, isKnown := clusterState.BucketType(k.Type)
+		if !isKnown || t.Everywhere {
+			return plan, false
+		}
+		p := clusterState.Partition(k)
+		owners, areThree := joint.OwnersOf(clusterState.Ring.FirstOwners(p, t.N))
+		if !areThree || i > 0 && owners != plan.Owners || isMoving(clusterState, p) {
+			return plan, false
+		}
+		plan.Owners = owners
+		plan.keys[i] = replica.JointState{Key: k, Partition: p}
+	}
+	coordinator, acceptors := plan.Owners.Coordinator(), plan.Owners.Acceptors()
+	return plan, v.isUp(coordinator) && (v.isUp(acceptors[0]) || v.isUp(acceptors[1])) &&
+		v.Peers.CoordinatorHealth(now, coordinator, plan.Owners[:], false) == liveness.Healthy
+}
+
+func isMoving(clusterState *state.State, p ring.PartitionID) bool {
+	for i := range clusterState.Moves {
+		if clusterState.Moves[i].Partition == p {
+			return true
+		}
+	}
+	return false
+}
+
+func (v *JointView) isUp(id ring.MemberID) bool { return id == v.Self || v.Peers.Up(id) }

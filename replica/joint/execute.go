@@ -1,0 +1,151 @@
+package joint
+
+import (
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/register"
+)
+
+// BytesMax bounds the values that one joint write loads, and separately those that it writes and returns.
+// Its states are one record and one message, so larger transactions take locks.
+const BytesMax = 1 << 20
+
+// An Execution runs the transactions of one joint write on the keys that its coordinator holds.
+type Execution struct {
+	keys      map[replica.Key]*heldKey
+	bytesLeft int
+	planned   []causal.Sibling // the results of the current transaction's writes, in order
+}
+
+type heldKey struct {
+	register.Draft
+	// timeOfDay is the latest that the time can be, in Unix milliseconds.
+	timeOfDay int64
+	isUsed    bool
+}
+
+// NewExecution returns an execution with room for the given number of keys.
+func NewExecution(keys int) *Execution {
+	return &Execution{keys: make(map[replica.Key]*heldKey, keys), bytesLeft: BytesMax}
+}
+
+// Add makes a key available to the transactions. timeOfDay is the latest that the time can be, in Unix
+// milliseconds.
+func (e *Execution) Add(k replica.Key, d register.Draft, timeOfDay int64) {
+	e.keys[k] = &heldKey{Draft: d, timeOfDay: timeOfDay}
+}
+
+// Execute runs t after the earlier transactions, and returns its outcome. It leaves everything unusual
+// to the transactions with locks, and then returns nil and changes nothing. That is so if a key is not
+// available or may have expired, if a patch fails, if t is too large, or if it has been here before.
+func (e *Execution) Execute(t replica.JointTransaction) *replica.TransactAnswer {
+	decision := replica.Write{Request: t.ID, Once: t.Once}
+	if !e.hasKeysOf(t) || !e.keys[t.Primary].Admits(&decision) {
+		return nil
+	}
+	result := new(replica.TransactAnswer)
+	for i, c := range t.Conditions {
+		if !c.Holds(e.keys[c.Key].State()) {
+			result.Failed = append(result.Failed, i)
+		}
+	}
+	if len(result.Failed) == 0 && !e.plan(t) {
+		return nil
+	}
+	// A refusal rests on the keys too, so they are offered although they don't change.
+	e.keys[t.Primary].isUsed = true
+	for _, c := range t.Conditions {
+		e.keys[c.Key].isUsed = true
+	}
+	if len(result.Failed) > 0 {
+		return result
+	}
+	result.States = e.apply(t)
+	if t.Once || t.IsDecisive {
+		// No other transaction may be retried. Their ids would only displace those of other writes.
+		e.keys[t.Primary].Remember(&decision)
+	}
+	return result
+}
+
+func (e *Execution) hasKeysOf(t replica.JointTransaction) bool {
+	for i := range t.Conditions {
+		if !e.keys[t.Conditions[i].Key].isAvailable() {
+			return false
+		}
+	}
+	for i := range t.Operations {
+		if !e.keys[t.Operations[i].Key].isAvailable() {
+			return false
+		}
+	}
+	return true
+}
+
+// isAvailable reports whether transactions may use k, which may be nil.
+func (k *heldKey) isAvailable() bool { return k != nil && !k.mayHaveExpired(k.State()) }
+
+func (k *heldKey) mayHaveExpired(s *causal.Sibling) bool { return s.Expired(k.timeOfDay) }
+
+// plan computes the results of t's writes, and reports whether t can be applied.
+func (e *Execution) plan(t replica.JointTransaction) bool {
+	e.planned = e.planned[:0]
+	bytes := 0
+	sizes := make(map[replica.Key]int) // of the values that t has written so far
+	for i := range t.Operations {
+		op := &t.Operations[i]
+		k := e.keys[op.Key]
+		if op.IsGet {
+			bytes += max(k.State().ValueSize, sizes[op.Key])
+			continue
+		}
+		w := op.Write
+		w.Request = t.ID
+		next, ok := k.Plan(w)
+		bytes += next.ValueSize
+		if !ok || k.mayHaveExpired(&next) || bytes > e.bytesLeft {
+			return false
+		}
+		sizes[op.Key] = next.ValueSize
+		e.planned = append(e.planned, next)
+	}
+	if bytes > e.bytesLeft {
+		return false
+	}
+	e.bytesLeft -= bytes
+	return true
+}
+
+// apply carries out the planned writes, and returns the state after each of t's operations.
+func (e *Execution) apply(t replica.JointTransaction) []*causal.Sibling {
+	states := make([]*causal.Sibling, len(t.Operations))
+	planned := e.planned
+	for i := range t.Operations {
+		op := &t.Operations[i]
+		k := e.keys[op.Key]
+		k.isUsed = true
+		if !op.IsGet {
+			k.Write(planned[0])
+			planned = planned[1:]
+		}
+		if s := *k.State(); !s.Tombstone {
+			s.State = &causal.State{Version: s.State.Version}
+			states[i] = &s
+		}
+	}
+	return states
+}
+
+// Offer returns the new states of those of the given keys on which an outcome depends.
+func (e *Execution) Offer(keys []replica.JointState) []replica.JointState {
+	offer := make([]replica.JointState, 0, len(keys))
+	for _, s := range keys {
+		if k := e.keys[s.Key]; k != nil && k.isUsed {
+			offered, base := k.Finish()
+			s.Base = base
+			s.Object = causal.AppendObject(nil, offered)
+			offer = append(offer, s)
+		}
+	}
+	return offer
+}
