@@ -14,7 +14,7 @@ TRIALS ?= 0
 
 # How many runs "make sim" simulates. Their seeds are SEED, SEED+1, and so on.
 RUNS ?= 1000
-# Which keys the runs of "make sim" have: all, strict (only strict keys, which is much faster), transactions, batches (transactions that share reads), others, feeds (keys with change feeds), ranges (keys that are listed in order), indexes (keys that are queried and dropped), raise (while the cluster gets more replicas), sites (in three linked clusters), or many (on 300 members).
+# Which keys the runs of "make sim" have: all, strict (only strict keys, which is much faster), transactions, batches (transactions that share reads), joints (transactions in one phase), others, feeds (keys with change feeds), ranges (keys that are listed in order), indexes (keys that are queried and dropped), raise (while the cluster gets more replicas), sites (in three linked clusters), or many (on 300 members).
 KEYS ?= all
 
 BACKUP_TEST = $(TEST) -tags nightly ./tests/backups -count=1 -v
@@ -39,6 +39,8 @@ jepsen.soak = $(GO) run ./jepsen soak --hours $(HOURS) --workload "$(WORKLOADS)"
 #: 100 entities pay each other by messages, under faults (TIME=10m, SEED); needs root
 jepsen.payments = $(GO) run ./jepsen run --workload payments --nemesis kill-one,pause,partition-one,partition-long,join-and-leave \
 	--rate 50 --time $(TIME) --seed $(SEED)
+#: a bank on three members, which commits in joint writes, under faults and moves (TIME=20m, SEED; GOMAXPROCS=16 gives six executors); needs root
+jepsen.joint-writes = $(GO) run ./jepsen run --workload transfers --members 3 --nemesis in-turn,replace --rate 100 --time $(TIME) --seed $(SEED)
 #: every operation and way to read against a model, under faults (TIME, SEED); cuts need root
 jepsen.one-writer = $(GO) run ./jepsen one-writer --time $(TIME) --seed $(SEED)
 #: an operator's random commands at linked sites, against a ledger of writes (TIME, SEED, ARGS="--ringd PATH --ringctl PATH")

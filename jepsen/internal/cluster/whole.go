@@ -159,6 +159,22 @@ func (c *Cluster) Repair(ctx context.Context) (keys uint64, err error) {
 	return keys, nil
 }
 
+// WaitReleased waits until no joint write holds a key at any member.
+func (c *Cluster) WaitReleased(ctx context.Context) error {
+	return Wait(ctx, "all joint writes to end", func(ctx context.Context) error {
+		for _, m := range c.Members() {
+			holds, err := process.Metric(ctx, m.HTTPAddr(), "ringd_vnode_holds")
+			if err != nil {
+				return fmt.Errorf("%s: %w", m.Name, err)
+			}
+			if holds > 0 {
+				return fmt.Errorf("%s has %v holds", m.Name, holds)
+			}
+		}
+		return nil
+	})
+}
+
 // WaitGone waits until all removed members have ended. They end by themselves once another member
 // tells them that they were removed.
 func (c *Cluster) WaitGone(ctx context.Context) error {

@@ -45,6 +45,13 @@ func memberships() []*Nemesis {
 			For:      holdMax,
 		},
 		{
+			Name:     "replace",
+			Does:     "about once a minute, a member joins and another leaves, so that their number stays the same",
+			Start:    replaceOne,
+			Reshapes: true,
+			Skips:    5,
+		},
+		{
 			Name:     "remove-running",
 			Does:     "a member is removed while it runs on, for clients too; with a network, every other one cut off",
 			Start:    removeRunning,

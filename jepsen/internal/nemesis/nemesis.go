@@ -67,6 +67,8 @@ type Nemesis struct {
 	// At and For, if For is not 0, replace the schedule by one fault. It begins after the share At of the run.
 	At  float64
 	For time.Duration
+	// Skips is how many steps of the schedule are left out after each fault.
+	Skips int
 	// Start breaks something and returns once that has taken effect. If it returns an error, it has
 	// undone what it did.
 	Start func(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) (*Active, error)
@@ -74,7 +76,7 @@ type Nemesis struct {
 
 // Active is a fault that has begun and was not healed yet.
 type Active struct {
-	// Fault has Members and Detail set. Heal may add to Detail.
+	// Fault has Members and Detail set, and Name if that is not the nemesis' own. Heal may add to Detail.
 	history.Fault
 	// Outages are the periods in which single members do not serve. Heal may add to them.
 	Outages liveness.Outages
@@ -84,7 +86,8 @@ type Active struct {
 
 // All returns new values of all nemeses. A value keeps the state of one run.
 func All() []*Nemesis {
-	return slices.Concat(partitions(), processes(), directories(), memberships(), planned(), raises(), plugged())
+	all := slices.Concat(partitions(), processes(), directories(), memberships(), planned(), raises(), plugged())
+	return append(all, inTurn(all))
 }
 
 // Parse returns the nemeses of a mix such as "a,b,c". "none" stands for no nemesis.

@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -107,7 +108,7 @@ func (n *Nemesis) once(ctx context.Context, c *cluster.Cluster, s Step, since fu
 		log.Skipped(n.Name, err)
 		return nil
 	}
-	a.Name = n.Name
+	a.Name = cmp.Or(a.Name, n.Name)
 	a.Begin = began
 	log.Begun(a.Fault)
 	sleep(ctx, s.For)

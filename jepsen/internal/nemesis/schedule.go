@@ -3,6 +3,7 @@ package nemesis
 import (
 	"hash/fnv"
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
@@ -47,11 +48,15 @@ func Schedule(seed uint64, name string, total time.Duration) []Step {
 
 // schedule returns the steps of n in a run.
 func (n *Nemesis) schedule(seed uint64, total time.Duration) []Step {
-	if n.For == 0 {
-		return Schedule(seed, n.Name, total)
+	if n.For != 0 {
+		at := time.Duration(n.At * float64(total))
+		return []Step{{At: at, For: min(n.For, total-tail-at), Seed: seed}}
 	}
-	at := time.Duration(n.At * float64(total))
-	return []Step{{At: at, For: min(n.For, total-tail-at), Seed: seed}}
+	var steps []Step
+	for group := range slices.Chunk(Schedule(seed, n.Name, total), 1+n.Skips) {
+		steps = append(steps, group[0])
+	}
+	return steps
 }
 
 func between(rng *rand.Rand, least, most time.Duration) time.Duration {

@@ -161,7 +161,7 @@ func (h *harness) run(ctx context.Context) (v Verdict, err error) {
 	counting, stop := context.WithCancel(ctx)
 	defer stop()
 	counts := h.cluster.Count(counting, "ringd_once_repeated_total", "ringd_once_merged_total",
-		"ringd_transaction_shared_reads_total", "ringd_redis_shared_commits_total")
+		"ringd_transaction_shared_reads_total", "ringd_redis_shared_commits_total", "ringd_transaction_joint_total")
 	seen := append(h.load(ctx), h.end(ctx)...)
 	stop()
 	totals := <-counts
@@ -185,6 +185,7 @@ func (h *harness) run(ctx context.Context) (v Verdict, err error) {
 	v.Merged = totals[1]
 	v.SharedReads = totals[2]
 	v.SharedCommits = totals[3]
+	v.Joint = totals[4]
 	v.Summary = summary(h.workload, kept)
 	return v, nil
 }
@@ -298,6 +299,9 @@ func (h *harness) end(ctx context.Context) (found []history.Anomaly) {
 	if err != nil {
 		bad("owners can be compared", err)
 	}
+	if err := h.cluster.WaitReleased(quiet); err != nil {
+		bad("no key stays held", err)
+	}
 	for _, w := range wrong {
 		bad("owners agree", errors.New(w))
 	}
@@ -372,6 +376,7 @@ func Check(dir string, page Page) (Result, error) {
 	v.Merged = r.Verdict.Merged
 	v.SharedReads = r.Verdict.SharedReads
 	v.SharedCommits = r.Verdict.SharedCommits
+	v.Joint = r.Verdict.Joint
 	v.Summary = summary(w, r.History)
 	r.Verdict = v
 	return r, r.write(page)

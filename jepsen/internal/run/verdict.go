@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/jepsen/internal/history"
+	"github.com/ringd/ringd/jepsen/internal/workload"
 )
 
 // Outcome is how a run ended.
@@ -53,6 +54,8 @@ type Verdict struct {
 	// SharedReads and SharedCommits count the transactions that members answered in batches, in the same way.
 	SharedReads   int `json:"shared_reads,omitempty"`
 	SharedCommits int `json:"shared_commits,omitempty"`
+	// Joint counts the transactions that joint writes have carried out, in the same way.
+	Joint int `json:"joint,omitempty"`
 
 	// Summary has the figures that the workload reports, in words.
 	Summary []string `json:"summary,omitempty"`
@@ -150,6 +153,10 @@ func (r Result) Text() string {
 	}
 	if v.SharedReads+v.SharedCommits > 0 {
 		fmt.Fprintf(&b, "  transactions in batches: at least %d shared a read, and %d a commit\n", v.SharedReads, v.SharedCommits)
+	}
+	if answered := workload.AnsweredTransactions(r.History); answered > 0 {
+		fmt.Fprintf(&b, "  joint writes: at least %d of %d answered transactions that write (%d%%)\n",
+			v.Joint, answered, 100*v.Joint/answered)
 	}
 	for _, line := range v.Summary {
 		fmt.Fprintf(&b, "  %s\n", line)

@@ -19,7 +19,7 @@ import (
 const (
 	kindTransact = "transact"
 	// kindUpdate is a transaction function that the Go client retries. It records the accesses of the
-	// last call.
+	// last call. Its Values are the names of the earlier calls.
 	kindUpdate   = "update"
 	kindSnapshot = "snapshot"
 	// kindQuery has the name of a write as its Value, and the keys that the index has under that name as its Values.
@@ -305,6 +305,9 @@ func (c *txnClient) update(
 	op := c.Do(ctx, goClient, history.Op{Kind: kindUpdate, Write: true, Key: keys[0]},
 		func(ctx context.Context, op *history.Op) error {
 			return c.shared.client.RunTransaction(ctx, func(tx *client.Tx) error {
+				if op.Value != "" {
+					op.Values = append(op.Values, op.Value)
+				}
 				op.Value = c.newName()
 				op.Accesses = nil
 				found, err := tx.GetAll(b, keys...)

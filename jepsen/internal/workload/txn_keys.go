@@ -226,3 +226,17 @@ func (*txnKeys) Summarize(h history.History) []string {
 			retried, answered[kindResend], answered[kindQuery], answered[kindSee]),
 	}
 }
+
+// AnsweredTransactions counts the transactions with writes that were committed or refused.
+func AnsweredTransactions(h history.History) (answered int) {
+	for _, op := range h.Ops {
+		if op.Kind != kindTransact && op.Kind != kindUpdate {
+			continue
+		}
+		answered += len(op.Values)
+		if op.Outcome == history.OK || len(accesses(op, verbMisses)) > 0 {
+			answered++
+		}
+	}
+	return answered
+}
