@@ -17,31 +17,41 @@ import (
 type Joints struct {
 	// Pending has the pending records. The member has to recover each of them.
 	Pending []replica.PendingJoint
-	decided []replica.PendingJoint
+	// Decided has the decided records. Each has one offer: the states that may not be stored yet.
+	Decided []replica.PendingJoint
 }
 
-// LoadJoints reads the records of joint writes. Call it before the executors start. If a record is
-// corrupt, its keys are unknown, so LoadJoints has the store lose all records, as LoseJoints does.
-func LoadJoints(engine storage.Engine, self ring.MemberID, clusterState Installed) (Joints, error) {
+// ErrCorruptJoint says that the record of a joint write is corrupt, so that its keys are unknown.
+var ErrCorruptJoint = errors.New("the record of a joint write is corrupt")
+
+// ReadJoints reads the records of joint writes. With ErrCorruptJoint, it returns the intact ones.
+func ReadJoints(store storage.Reader) (Joints, error) {
 	var joints Joints
-	isCorrupt := false
+	var corruption error
 	all := storage.JointsRange()
-	err := engine.Scan(all.Lower, all.Upper, func(key, record []byte) bool {
+	err := store.Scan(all.Lower, all.Upper, func(key, record []byte) bool {
 		switch j, err := decodeJoint(record); {
 		case err != nil || !slices.Equal(key, storage.JointKey(j.ID)):
-			isCorrupt = true
+			corruption = ErrCorruptJoint
 		case len(j.Slots) > 0:
 			joints.Pending = append(joints.Pending, j)
 		default:
-			joints.decided = append(joints.decided, j)
+			joints.Decided = append(joints.Decided, j)
 		}
-		return !isCorrupt
+		return true
 	})
 	if err != nil {
 		return Joints{}, fmt.Errorf("reading the records of joint writes: %w", err)
 	}
-	if !isCorrupt {
-		return joints, nil
+	return joints, corruption
+}
+
+// LoadJoints is ReadJoints for a member that starts, before its executors do. If a record is corrupt, it
+// has the store lose all records, as LoseJoints does.
+func LoadJoints(engine storage.Engine, self ring.MemberID, clusterState Installed) (Joints, error) {
+	joints, err := ReadJoints(engine)
+	if !errors.Is(err, ErrCorruptJoint) {
+		return joints, err
 	}
 	b := new(storage.Batch)
 	if err := LoseJoints(b, engine, self, clusterState); err != nil {
@@ -76,7 +86,7 @@ func LoseJoints(b *storage.Batch, left storage.Reader, self ring.MemberID, clust
 // of those that begin here. The member does not vote for what it stores in that pass, because it may have
 // stored the states before, and have given up the vote since.
 func (x *Executor) restoreJoints(joints Joints) {
-	for _, record := range slices.Concat(joints.Pending, joints.decided) {
+	for _, record := range slices.Concat(joints.Pending, joints.Decided) {
 		j := &jointWrite{id: record.ID, epoch: record.Epoch, keys: x.inVisitOrder(record.Offers[0]), hasRecord: true}
 		isPending, isHere := len(record.Slots) > 0, false
 		for j.held < len(j.keys) {

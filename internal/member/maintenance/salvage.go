@@ -43,6 +43,8 @@ type salvageJob struct {
 	// writesStrictKeys says to restore strict (linearizable) keys that the cluster lacks. If false,
 	// they are only counted.
 	writesStrictKeys bool
+	// decided has the states that joint writes have decided, and that the store lacks at their keys.
+	decided map[replica.Key]replica.JointState
 
 	mu struct {
 		sync.Mutex
@@ -91,6 +93,9 @@ func (mr *Runner) Salvage(
 			p.LastError = errors.New("the store has lost an unknown number of writes with a corrupt or missing file")
 		}
 	})
+	if err := s.readJoints(ctx); err != nil {
+		return replica.Errorf(replica.KindUnavailable, "the unfinished transactions in %s can't be checked: %v", directory, err)
+	}
 	defer s.keepTimersPaused(ctx)()
 	forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) {
 		s.partition(ctx, p)
@@ -146,7 +151,18 @@ func (s *salvageJob) partition(ctx context.Context, p ring.PartitionID) {
 		}
 		return f.Err == nil
 	}
-	if err := pages(ctx, s.store, p, ring.ReplicasMax, sound, func(items []replica.Item) bool {
+	var decided []replica.Item
+	for k, state := range s.decided {
+		if item := (replica.Item{Key: k, Object: state.Object}); state.Partition == p && sound(vnode.Found{Item: item}) {
+			decided = append(decided, item)
+		}
+	}
+	s.page(ctx, p, decided)
+	isWanted := func(f vnode.Found) bool {
+		_, isOutdated := s.decided[f.Item.Key]
+		return !isOutdated && sound(f)
+	}
+	if err := pages(ctx, s.store, p, ring.ReplicasMax, isWanted, func(items []replica.Item) bool {
 		s.page(ctx, p, items)
 		return true
 	}); err != nil {

@@ -134,6 +134,9 @@ func (s *salvageJob) keepTimersPaused(ctx context.Context) (stop func()) {
 // oldObject reads a key from the store being salvaged. The object is empty if the key is absent or corrupt.
 // An error comes from the disk, so another salvage may succeed.
 func (s *salvageJob) oldObject(k replica.Key) (causal.Object, error) {
+	if state, isDecided := s.decided[k]; isDecided {
+		return causal.DecodeObject(state.Object)
+	}
 	o, err := vnode.FindObject(s.store, s.runner.node.State().Partition(k), k)
 	if errors.Is(err, storage.ErrNotFound) || vnode.IsCorrupt(err) {
 		return causal.Object{}, nil

@@ -18,7 +18,26 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/txn"
+	"github.com/ringd/ringd/storage"
 )
+
+// jointRecord returns the stored record of a joint write on keys of partition 3.
+func jointRecord(id uint64, isPending bool, objects map[replica.Key][]byte) []byte {
+	const version, generation, epoch, offers, partition = 1, 0, 1, 1, 3
+	var slots []byte
+	if isPending {
+		slots = make([]byte, causal.JointOwners*len(objects))
+	}
+	b := append(binary.BigEndian.AppendUint64([]byte{version}, id), generation, epoch, byte(len(slots)))
+	b = append(append(b, slots...), offers, byte(len(objects)))
+	for k, object := range objects {
+		b = append(b, partition)
+		for _, field := range []string{k.Type, k.Bucket, k.Key, string(object)} {
+			b = append(binary.AppendUvarint(b, uint64(len(field))), field...)
+		}
+	}
+	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
+}
 
 // Salvage changes a strict key only if it is asked to, and only if the key has no value.
 func TestSalvageStrictKeys(t *testing.T) {
@@ -38,18 +57,22 @@ func TestSalvageStrictKeys(t *testing.T) {
 
 	// The old states have a ballot above all that the cluster has used, as after an accepted loss of data.
 	const ballot = causal.Ballot(1<<50 + 1)
-	register := func(s causal.Sibling) []byte {
+	registerAt := func(ballot causal.Ballot, s causal.Sibling) []byte {
 		s.Dot, s.ValueSize, s.State = ballot.Dot(2), len(s.Value), cmp.Or(s.State, new(causal.State))
 		s.State.Version = ballot
 		s.State.Voted = true
 		return causal.AppendObject(nil, causal.Object{Context: causal.Ballots{Accepted: ballot}.Vector(2), Siblings: []causal.Sibling{s}})
 	}
+	register := func(s causal.Sibling) []byte { return registerAt(ballot, s) }
 	oldValue := register(causal.Sibling{Value: []byte("old")})
-	fill := func(t *testing.T, records map[replica.Key][]byte) {
+	fill := func(t *testing.T, records map[replica.Key][]byte, joints ...[]byte) {
 		expect.NoError(t, os.RemoveAll(old.Path("store")))
 		store := membertest.OpenStoreIn(t, old.Path("store"))
 		for k, record := range records {
 			membertest.SetRecord(t, store, membertest.DataKey(3, k), record)
+		}
+		for id, record := range joints {
+			membertest.SetRecord(t, store, storage.JointKey(uint64(id)), record)
 		}
 		expect.NoError(t, store.Close())
 	}
@@ -136,6 +159,29 @@ func TestSalvageStrictKeys(t *testing.T) {
 		} {
 			expect.Equal(t, "value of "+k.Key, kv.Value(k.Key), want)
 		}
+	})
+	t.Run("unfinished joint writes", func(t *testing.T) {
+		stored, changed, created, deleted, rewritten := newKey(), newKey(), newKey(), newKey(), newKey()
+		undecided, kept := newKey(), newKey()
+		kv.Write(kept.Key, "old")
+		after := registerAt(ballot+1, causal.Sibling{Value: []byte("new")})
+		deletion := registerAt(ballot+1, causal.Sibling{Tombstone: true})
+		decided := jointRecord(0, false, map[replica.Key][]byte{stored: after, changed: after, created: after, rewritten: after, deleted: deletion})
+		pending := jointRecord(1, true, map[replica.Key][]byte{undecided: after, kept: after})
+		fill(t, map[replica.Key][]byte{
+			stored: after, changed: oldValue, deleted: oldValue, rewritten: registerAt(ballot+2, causal.Sibling{Value: []byte("later")}),
+			undecided: oldValue, kept: oldValue,
+		}, decided, pending)
+		run(t, false, counts{Missing: 5, Damaged: 1})
+		run(t, true, counts{Written: 5, Damaged: 1})
+		for k, want := range map[replica.Key]string{
+			stored: "new", changed: "new", created: "new", deleted: "", rewritten: "later", undecided: "old", kept: "old",
+		} {
+			expect.Equal(t, "value of "+k.Key, kv.Value(k.Key), want)
+		}
+
+		fill(t, map[replica.Key][]byte{newKey(): oldValue}, []byte("corrupt"))
+		run(t, true, counts{Written: 1, Damaged: 1})
 	})
 	// The value from before the transaction must not come back, because no later salvage would replace it.
 	t.Run("a commit record that only a later salvage can read", func(t *testing.T) {
