@@ -28,6 +28,9 @@ func TestEverything(t *testing.T) {
 	run("upgrade under load", func(t *testing.T) { upgradeUnderLoad(t, programs) })
 	run("Redis transactions of two releases", func(t *testing.T) { killDuringMultis(t, programs) })
 	run("rebuilds during an upgrade", func(t *testing.T) { rebuildDuringUpgrade(t, programs) })
+	run("joint writes end downgrades", func(t *testing.T) {
+		jointWritesEndDowngrades(t, programs.of(t, released.Last).program("shop"), programs.present.program("shop"))
+	})
 	testSitesFrom(t, programs, released.Last)
 	rolling := operation{name: "rolling upgrade", run: upgrade, beginsAt: released.Last}
 	testOperations(t, programs, slices.Concat(operations, []operation{rolling}, operationsFrom(released.Last)))

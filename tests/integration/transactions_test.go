@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/ringd/ringd"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/devcluster"
@@ -38,15 +39,54 @@ type (
 // onceMax is once_ids_max in the bank.
 const onceMax = 4
 
-func TestTransactions(t *testing.T) {
+// lastWireWithoutJoints is the version of the protocol between members that release 0.8 speaks.
+const lastWireWithoutJoints = 11
+
+var bankMembers = []string{"m1", "m2", "m3"}
+
+func TestTransactionsWithLocks(t *testing.T) {
+	b := startBank(t, func(c *ringd.Config) { c.WireMax = lastWireWithoutJoints })
+	b.testAll(t)
+	if joints := b.metric(t, "ringd_transaction_joint_total"); joints > 0 {
+		t.Errorf("%d transactions have taken no locks", joints)
+	}
+}
+
+func TestTransactionsInJointWrites(t *testing.T) {
+	b := startBank(t, nil)
+	joints := func() int { return b.metric(t, "ringd_transaction_joint_total") }
+	wait.Until(t, "all members use joint writes", func() bool {
+		before := joints()
+		for _, name := range bankMembers {
+			need(b.cluster.Member(name).Client().Transact(t.Context(), client.Transaction{Then: operations{b.bucket(t).PutOp("k", nil)}}))(t)
+		}
+		return joints() == before+len(bankMembers)
+	})
+	before := joints()
+	b.testAll(t)
+	if joints() == before {
+		t.Error("all transactions have taken locks")
+	}
+	wait.Until(t, "no key is held", func() bool { return b.metric(t, "ringd_vnode_holds") == 0 })
+}
+
+func startBank(t *testing.T, configure func(*ringd.Config)) bank {
 	t.Parallel()
-	cluster := clustertest.Start(t, devcluster.Config{Members: devcluster.Alike(3), Partitions: 8})
+	cluster := clustertest.Start(t, devcluster.Config{Members: devcluster.Alike(len(bankMembers)), Partitions: 8, Configure: configure})
 	b := bank{cluster: cluster}
 	b.Client = b.dial(t)
 	need(b.Admin().CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "bank", Strict: true}}))(t)
 	// On a busy machine, a large step outlasts the default of read_after. The next owners then compete with the first for the key.
 	settings := map[string]string{"once_ids_max": strconv.Itoa(onceMax), "read_after": "4s"}
 	need(b.Admin().UpdateSettings(t.Context(), &ringdv1.UpdateSettingsRequest{Values: settings}))(t)
+	return b
+}
+
+func (b bank) metric(t *testing.T, name string) int {
+	return clustertest.Metric(t, b.cluster, name, bankMembers...)
+}
+
+func (b bank) testAll(t *testing.T) {
 	t.Run("conditions and results", b.testConditions)
 	t.Run("expiry", b.testExpiry)
 	t.Run("the limits are reached", b.testLargest)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/wait"
 )
 
@@ -26,4 +27,17 @@ func Start(t testing.TB, config devcluster.Config) *devcluster.Cluster {
 		}
 	})
 	return cluster
+}
+
+// Metric returns the sum of a metric without labels over the named members, which must be running.
+func Metric(t testing.TB, cluster *devcluster.Cluster, name string, members ...string) (sum int) {
+	t.Helper()
+	for _, m := range members {
+		value, err := process.Metric(t.Context(), cluster.Member(m).Endpoints().HTTP, name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sum += int(value)
+	}
+	return sum
 }

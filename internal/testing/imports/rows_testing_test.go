@@ -19,7 +19,7 @@ var testingRows = []row{
 	{
 		folder: "internal/testing/clustertest",
 		why:    "clustertest starts members as any program does",
-		within: []string{"devcluster", "internal/testing/wait"},
+		within: []string{"devcluster", "internal/testing/process", "internal/testing/wait"},
 	},
 	{
 		folder:  "internal/testing/membertest",

@@ -47,11 +47,12 @@ type twins struct {
 	restores int
 }
 
-func startTwins(t *testing.T) *twins {
+// startTwins starts a gateway and the given number of other members.
+func startTwins(t *testing.T, members int) *twins {
 	w := &twins{session: &session{t: t, env: map[string]string{}}, vault: []string{t.TempDir(), "--key-file", filepath.Join(t.TempDir(), "key")}}
 	w.ok(append(words("backup init"), w.vault...)...)
 	w.members = clustertest.Start(t, devcluster.Config{
-		Members: append(devcluster.Alike(4), devcluster.Member{Name: "gateway", Gateway: true}), Partitions: 8,
+		Members: append(devcluster.Alike(members), devcluster.Member{Name: "gateway", Gateway: true}), Partitions: 8,
 		Configure: func(c *ringd.Config) {
 			c.Redis = "127.0.0.1:0"
 			c.BackupTo = w.vault[0]
@@ -217,7 +218,7 @@ func (w *twins) keepWriting() (stop func()) {
 
 // The test is not parallel, because transactions have to end within a hold.
 func TestBackupsKeepTransactionsWhole(t *testing.T) {
-	w := startTwins(t)
+	w := startTwins(t, 4)
 	betweenPages := func() []string { return []string{w.backUp(func(string) { w.writeBoth() })} }
 	dir := w.wantWhole("a backup with transactions between its pages", betweenPages)[0]
 
