@@ -1,6 +1,6 @@
-// Package txn is the commit protocol of all transactions: two-phase commit with locks, on top of
-// strict keys. It serves package strict, which executes the transactions of clients, and the Redis
-// port. DESIGN.md has the reasons.
+// Package txn is two-phase commit with locks, on top of strict keys. It commits the transactions that
+// package joint can't. It serves package strict, which executes the transactions of clients, and the
+// Redis port. DESIGN.md has the reasons.
 //
 // Each key has a [Ledger] of its locks, which are called intents, and of the commits that it has
 // decided. An [Attempt] goes through these steps:
