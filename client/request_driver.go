@@ -39,11 +39,13 @@ type operation interface {
 
 // opHeader has the fields that all operations have.
 type opHeader struct {
-	name  string // name of the operation, for error messages
-	key   objectKey
-	write bool
-	id    RequestID // set only for writes
-	size  int       // bytes of the fields that may be large
+	name string // name of the operation, for error messages
+	key  objectKey
+	// allKeys has the keys of a transaction, some perhaps twice.
+	allKeys []objectKey
+	write   bool
+	id      RequestID // set only for writes
+	size    int       // bytes of the fields that may be large
 	// invalidErr is why the request can't be sent; nil if it can.
 	invalidErr *Error
 	// needsStrict is true if the write has a condition, or changes an expiry: see Client.checkStrict.

@@ -17,6 +17,8 @@ type ringView struct {
 	// owners lists the owners of each partition by replica slot. It is empty until the cluster has
 	// first assigned owners.
 	owners [][]*endpoint
+	// jointRoutes has an entry for each partition.
+	jointRoutes []jointRoute
 	// members lists the members of the ring, followed by any other addresses given to Dial.
 	members []*endpoint
 	// byID has the members of the ring by id.

@@ -317,6 +317,9 @@ func (t *retryState) endedWithoutEffect(err *Error) retryAction {
 // suspected of being down, because a write might then end with an unknown outcome. It checks that
 // owner with a separate probe instead.
 func (v *ringView) pickFor(kind *bucketTypeState, h *opHeader, now time.Duration, tried []*endpoint) *endpoint {
+	if e := v.coordinatorOf(h.allKeys); e != nil && len(tried) == 0 && e.health.until.Load() == 0 {
+		return e
+	}
 	if h.write || kind.isStrict() {
 		for _, e := range v.ownersOf(h.key) {
 			switch {

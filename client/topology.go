@@ -253,6 +253,7 @@ func (t *topologyWatcher) rebuild() {
 			v.owners[i][slot] = v.members[m]
 		}
 	}
+	v.jointRoutes = jointRoutes(r, v.byID)
 	for _, e := range t.mu.dialed {
 		if !slices.Contains(v.members, e) {
 			v.members = append(v.members, e)

@@ -239,11 +239,14 @@ func newTransactOp(t Transaction, opts []WriteOption) *transactOp {
 		o(&s)
 	}
 	op := &transactOp{opHeader: opHeader{name: "transact"}, isOnce: s.delivery == ExactlyOnce}
+	op.allKeys = make([]objectKey, 0, len(t.If)+len(t.Then))
 	for _, c := range t.If {
+		op.allKeys = append(op.allKeys, c.key)
 		op.request.Conditions = append(op.request.Conditions, c.message)
 		op.invalidErr = cmp.Or(op.invalidErr, checkTexts(textField{"bucket_type", c.key.bucketType}))
 	}
 	for _, o := range t.Then {
+		op.allKeys = append(op.allKeys, o.key)
 		op.request.Operations = append(op.request.Operations, o.message)
 		op.invalidErr = cmp.Or(op.invalidErr, o.invalidErr, checkTexts(textField{"bucket_type", o.key.bucketType}))
 	}
@@ -285,8 +288,8 @@ const (
 
 // primary returns the transaction's primary key: the key that records whether it commits. Written
 // keys with a version condition are preferred, then other written keys, then keys that are only
-// read. The smallest key breaks a tie. The client sends the transaction to that key's Paxos leader,
-// which saves messages.
+// read. The smallest key breaks a tie. If the transaction takes locks, the client sends it to
+// that key's Paxos leader, which saves messages.
 func (t Transaction) primary() (primary objectKey, lowest keyRole) {
 	lowest = roleNone
 	consider := func(k objectKey, role keyRole) {

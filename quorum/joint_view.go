@@ -6,7 +6,6 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/quorum/liveness"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/replica/joint"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -29,7 +28,7 @@ type JointPeers interface {
 
 // A JointPlan says where the keys of a joint write are.
 type JointPlan struct {
-	Owners joint.Owners
+	Owners ring.JointOwners
 	// IsAllowed is state.State.HasJointWrites.
 	IsAllowed bool
 	keys      []replica.JointState
@@ -51,7 +50,7 @@ func (v *JointView) Plan(now time.Time, keys []replica.Key) (plan JointPlan, ok 
 			return plan, false
 		}
 		p := clusterState.Partition(k)
-		owners, areThree := joint.OwnersOf(clusterState.Ring.FirstOwners(p, t.N))
+		owners, areThree := ring.JointOwnersOf(clusterState.Ring.FirstOwners(p, t.N))
 		if !areThree || i > 0 && owners != plan.Owners || isMoving(clusterState, p) {
 			return plan, false
 		}
@@ -61,6 +60,18 @@ func (v *JointView) Plan(now time.Time, keys []replica.Key) (plan JointPlan, ok 
 	coordinator, acceptors := plan.Owners.Coordinator(), plan.Owners.Acceptors()
 	return plan, v.isUp(coordinator) && (v.isUp(acceptors[0]) || v.isUp(acceptors[1])) &&
 		v.Peers.CoordinatorHealth(now, coordinator, plan.Owners[:], false) == liveness.Healthy
+}
+
+// jointKeysMax bounds the keys of a joint write that JointPlan.Add makes.
+const jointKeysMax = 256
+
+// Add adds the keys of other to p, and reports whether one joint write can take them all.
+func (p *JointPlan) Add(other JointPlan) bool {
+	fits := p.Owners == other.Owners && p.epoch == other.epoch && len(p.keys)+len(other.keys) <= jointKeysMax
+	if fits {
+		p.keys = append(p.keys, other.keys...)
+	}
+	return fits
 }
 
 func isMoving(clusterState *state.State, p ring.PartitionID) bool {
@@ -73,3 +84,13 @@ func isMoving(clusterState *state.State, p ring.PartitionID) bool {
 }
 
 func (v *JointView) isUp(id ring.MemberID) bool { return id == v.Self || v.Peers.Up(id) }
+
+// faster returns the one of two members that is up and answers sooner.
+func (v *JointView) faster(now time.Time, members [2]ring.MemberID) ring.MemberID {
+	first, _ := v.Peers.Latency(now, members[0])
+	second, _ := v.Peers.Latency(now, members[1])
+	if !v.isUp(members[0]) || v.isUp(members[1]) && second < first {
+		return members[1]
+	}
+	return members[0]
+}

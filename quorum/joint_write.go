@@ -22,6 +22,9 @@ type jointWrite struct {
 	results []*replica.TransactAnswer
 
 	stage jointStage
+	// unchanged has the states that are being confirmed, and unconfirmed counts those without an answer.
+	unchanged   []replica.JointState
+	unconfirmed int
 	// offered says what has become of the last offer at each member to which it was sent.
 	offered [2]requestState
 	// offerTo is the member that gets the last offer of a recovery.
@@ -42,11 +45,12 @@ type jointWrite struct {
 type jointStage uint8
 
 const (
-	beginning jointStage = iota // the vnodes hold the keys, and sync the pending record
-	offering                    // the last offer is on its way
-	revoking                    // a recovery asks the owners
-	amending                    // the vnodes sync a further offer
-	ending                      // the vnodes sync the outcome
+	beginning  jointStage = iota // the vnodes hold the keys, and sync the pending record
+	confirming                   // another owner is asked for the ballots of keys that were only read
+	offering                     // the last offer is on its way
+	revoking                     // a recovery asks the owners
+	amending                     // the vnodes sync a further offer
+	ending                       // the vnodes sync the outcome
 )
 
 // revocation is the latest request of a recovery to one side of one key.
@@ -64,7 +68,7 @@ const (
 )
 
 // A sequence number has the number of the offer or the round in its high bits, and then the index of the
-// request: the local one, the offers, and the revocations.
+// request: the local one, the offers, and the revocations. The reads that confirm have the number 0.
 const (
 	jointIndexBits   = 12
 	localIndex       = 0
@@ -125,6 +129,9 @@ func (w *jointWrite) tick(now time.Time, fx *Effects) {
 	if !w.hasAnswered {
 		w.view.Peers.CoordinatorHealth(now, w.view.Self, w.plan.Owners[:], true) // its own disk may be the cause
 	}
+	if w.stage == confirming {
+		w.beginAgain(now, fx)
+	}
 	if w.stage == revoking {
 		w.judge(now, false, fx)
 	}
@@ -139,9 +146,11 @@ func (w *jointWrite) take(now time.Time, seq uint32, m replica.Message, fx *Effe
 	switch {
 	case index == localIndex:
 		w.takeLocal(now, m, fx)
+	case number == 0:
+		w.takeConfirmation(now, index-1, m, fx)
 	case index < firstRevokeIndex && int(number) == len(w.pending.Offers):
 		w.takeVote(now, index-firstOfferIndex, m, fx)
-	case index >= firstRevokeIndex && number == w.round%(1<<(32-jointIndexBits)) && w.stage == revoking:
+	case index >= firstRevokeIndex && number == w.round && w.stage == revoking:
 		index -= firstRevokeIndex
 		w.takePromise(now, index/causal.JointOwners, joint.Side(index%causal.JointOwners), m, fx)
 	}
@@ -151,11 +160,14 @@ func (w *jointWrite) takeLocal(now time.Time, m replica.Message, fx *Effects) {
 	switch m := m.(type) {
 	case replica.JointBegun:
 		w.pending, w.results = m.Pending, m.Results
-		if len(w.pending.Offers) == 0 {
+		switch {
+		case len(w.pending.Offers) > 0:
+			w.offer(now, w.begin.Others[:], fx)
+		case len(m.Unchanged) > 0:
+			w.confirm(now, m.Unchanged, fx)
+		default:
 			w.finish(Result{}, fx)
-			return
 		}
-		w.offer(now, w.begin.Others[:], fx)
 	case replica.Committed:
 		if w.stage == amending {
 			w.offer(now, []ring.MemberID{w.offerTo}, fx)
@@ -186,6 +198,48 @@ func (w *jointWrite) outcome() Result {
 		return Result{Transactions: w.results}
 	}
 	return Result{}
+}
+
+// confirm asks the faster acceptor for the ballots of states that the transactions have only read.
+func (w *jointWrite) confirm(now time.Time, unchanged []replica.JointState, fx *Effects) {
+	w.stage = confirming
+	w.checkAt = now.Add(jointTick)
+	w.unchanged = unchanged
+	w.unconfirmed = len(unchanged)
+	fx.Epoch = w.plan.epoch
+	fx.Deadline = w.view.Deadline
+	to := w.view.faster(now, w.begin.Others)
+	for i := range unchanged {
+		fx.Sends = append(fx.Sends, replica.Send{
+			Seq:       uint32(i + 1),
+			To:        to,
+			Partition: &unchanged[i].Partition,
+			Message:   replica.Read{Key: unchanged[i].Key, MayOmitSeen: true},
+		})
+	}
+}
+
+func (w *jointWrite) takeConfirmation(now time.Time, key int, m replica.Message, fx *Effects) {
+	if w.stage != confirming {
+		return
+	}
+	answer, _ := m.(replica.ReadAnswer)
+	ballot := causal.Object{Context: answer.Context}.Ballots().Accepted
+	if ballot == 0 || ballot > w.unchanged[key].Base {
+		w.beginAgain(now, fx)
+		return
+	}
+	w.unconfirmed--
+	if w.unconfirmed == 0 {
+		w.finish(Result{Transactions: w.results}, fx)
+	}
+}
+
+// beginAgain gives up a confirmation. An offer reaches both acceptors, and has a recovery.
+func (w *jointWrite) beginAgain(now time.Time, fx *Effects) {
+	w.stage = beginning
+	w.begin.MustOffer = true
+	w.start(now, fx)
 }
 
 // offer sends the last offer, which is durable in the pending record.
@@ -233,6 +287,7 @@ func (w *jointWrite) takeVote(now time.Time, acceptor int, m replica.Message, fx
 func (w *jointWrite) revoke(now time.Time, fx *Effects) {
 	if w.recovery == nil {
 		w.recovery = joint.NewRecovery(w.pending)
+		w.round = 1
 		w.asked = make([][causal.JointOwners]revocation, len(w.pending.Slots))
 	}
 	w.stage = revoking

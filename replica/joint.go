@@ -20,10 +20,10 @@ type JointState struct {
 // JointTransaction is one of the transactions in a joint write.
 type JointTransaction struct {
 	*Transact
-	// Primary is the written key at which a retry finds out whether the transaction has committed.
+	// Primary is the key at which a retry finds out whether the transaction has committed.
 	Primary Key
-	// IsDecisive is true if the transaction requires a version of Primary.
-	IsDecisive bool
+	// IsRepeatable is true if the transaction writes, and may be retried. Primary then remembers it.
+	IsRepeatable bool
 }
 
 // BeginJoint asks the coordinator's vnodes to hold some keys, and to execute transactions on them, in
@@ -34,14 +34,19 @@ type BeginJoint struct {
 	Transactions []JointTransaction
 	// Others are the two other owners of all keys.
 	Others [2]ring.MemberID
+	// MustOffer asks for an offer even if the transactions change nothing.
+	MustOffer bool
 }
 
 // JointBegun says that the pending record of a joint write is durable. The keys stay held until EndJoint.
-// If no transaction could be executed, Pending has no offer, and no key is held.
+// If Pending has no offer, there is no record, and no key is held.
 type JointBegun struct {
 	Pending PendingJoint
-	// Results has the outcome of each transaction, which holds if the first offer is accepted. An entry is
-	// nil if the transaction was left out.
+	// Unchanged is set in place of an offer if the transactions have only read states that are chosen. It
+	// has their ballots as bases.
+	Unchanged []JointState
+	// Results has the outcome of each transaction, or nil for one that was left out. The outcomes hold if the
+	// first offer is accepted, or if another owner has no later states than Unchanged.
 	Results []*TransactAnswer
 }
 

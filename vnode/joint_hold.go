@@ -160,7 +160,7 @@ func (p *partition) draftKeys(b *beginning, keys []replica.JointState) error {
 			b.execution.Add(s.Key, d, p.view.TimeOfDay.UnixMilli())
 		}
 		for i, t := range b.Transactions {
-			if t.Once && t.Primary == s.Key {
+			if t.Once && t.IsRepeatable && t.Primary == s.Key {
 				b.isLeftOut[i] = p.once.checkNotExpired(replica.Write{Key: s.Key, Request: t.ID, Once: true}) != nil
 			}
 		}
@@ -204,7 +204,13 @@ func (x *Executor) execute(j *jointWrite) {
 			begun.Results[i] = b.execution.Execute(t)
 		}
 	}
-	offer := b.execution.Offer(j.keys)
+	var offer []replica.JointState
+	if !b.MustOffer {
+		begun.Unchanged = b.execution.Chosen(j.keys)
+	}
+	if begun.Unchanged == nil {
+		offer = b.execution.Offer(j.keys)
+	}
 	if len(offer) == 0 {
 		x.giveUp(j, begun)
 		return

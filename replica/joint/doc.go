@@ -1,7 +1,7 @@
 // Package joint holds the rules of a joint write, which commits transactions in one phase if all their
 // keys have the same three owners. It does no I/O. DESIGN.md says why the rules are safe.
 //
-// One of the owners is the [Owners.Coordinator]. A joint write takes these steps:
+// One of the owners is the coordinator (see ring.JointOwners). A joint write takes these steps:
 //
 //  1. The coordinator's vnodes hold the keys: other requests for them wait.
 //  2. They execute the transactions, and sync the new states as one pending record ([Execution]).

@@ -39,7 +39,7 @@ func (e *Execution) Add(k replica.Key, d register.Draft, timeOfDay int64) {
 // to the transactions with locks, and then returns nil and changes nothing. That is so if a key is not
 // available or may have expired, if a patch fails, if t is too large, or if it has been here before.
 func (e *Execution) Execute(t replica.JointTransaction) *replica.TransactAnswer {
-	decision := replica.Write{Request: t.ID, Once: t.Once}
+	decision := replica.Write{Request: t.ID, Once: t.Once && t.IsRepeatable}
 	if !e.hasKeysOf(t) || !e.keys[t.Primary].Admits(&decision) {
 		return nil
 	}
@@ -61,8 +61,8 @@ func (e *Execution) Execute(t replica.JointTransaction) *replica.TransactAnswer 
 		return result
 	}
 	result.States = e.apply(t)
-	if t.Once || t.IsDecisive {
-		// No other transaction may be retried. Their ids would only displace those of other writes.
+	if t.IsRepeatable {
+		// The ids of other transactions would only displace those of plain writes.
 		e.keys[t.Primary].Remember(&decision)
 	}
 	return result
@@ -134,6 +134,22 @@ func (e *Execution) apply(t replica.JointTransaction) []*causal.Sibling {
 		}
 	}
 	return states
+}
+
+// Chosen returns those of the given keys on which an outcome depends, with the ballots of their states as
+// bases. It returns nil unless all these states are unchanged, and known to be chosen. The outcomes then
+// need no offer: they hold if one other owner has no later state.
+func (e *Execution) Chosen(keys []replica.JointState) (chosen []replica.JointState) {
+	for _, s := range keys {
+		if k := e.keys[s.Key]; k != nil && k.isUsed {
+			var isChosen bool
+			if s.Base, isChosen = k.Chosen(); !isChosen {
+				return nil
+			}
+			chosen = append(chosen, s)
+		}
+	}
+	return chosen
 }
 
 // Offer returns the new states of those of the given keys on which an outcome depends.

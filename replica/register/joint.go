@@ -21,6 +21,8 @@ type Draft struct {
 	// base is the ballot of the state that the draft began with. The draft has used the ballots above
 	// first, up to last.
 	base, first, last causal.Ballot
+	// isChosen is true if the state that the draft began with is known to be chosen.
+	isChosen bool
 }
 
 // Draft begins the next state of the key, whose stored object must have its value. Unless the owner
@@ -37,6 +39,9 @@ func (o Owner) Draft(p Proposer) (Draft, bool) {
 	if decodeErr != nil || len(ledger.Intents) > 0 || isContested {
 		return Draft{}, false
 	}
+	// A coordinator votes for a state of its own joint write only after another owner has accepted it.
+	s := d.state.State
+	d.isChosen = o.Object.HasVote() && s.Leader == p.Incarnation && s.Marks[p.Slot] == d.base
 	d.first = d.base
 	promised := max(o.Promised(), p.floor())
 	if !o.leads(p.Incarnation, promised) || d.base+DraftWritesMax >= TermEnd(d.base) {
@@ -48,6 +53,9 @@ func (o Owner) Draft(p Proposer) (Draft, bool) {
 
 // State returns the key's present value or tombstone. The caller must not modify it.
 func (d *Draft) State() *causal.Sibling { return &d.state }
+
+// Chosen returns the ballot of the key's state, and reports whether that state is unchanged, and known to be chosen.
+func (d *Draft) Chosen() (causal.Ballot, bool) { return d.base, d.isChosen && d.last == d.first }
 
 // Admits reports whether the key, as the primary of a transaction, is sure that it has neither committed
 // nor refused an attempt of w, and has room to remember it.

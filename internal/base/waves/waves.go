@@ -8,9 +8,8 @@ import (
 )
 
 const (
-	// inFlightMin is the number of requests in flight at which batching starts. Below it, the member
-	// has spare capacity, and requests start immediately.
-	inFlightMin = 8
+	// CheapInFlightMin is the argument of New for requests that save little by a batch, such as reads.
+	CheapInFlightMin = 8
 	// A batch of delayed requests starts once its size reaches SizeMax, or the number of requests in
 	// flight divided by share. It does not wait for earlier batches to finish.
 	share   = 2
@@ -22,7 +21,8 @@ const (
 // Batcher delays requests while many others are in flight, and starts them in batches. It is safe
 // for concurrent use.
 type Batcher[T any] struct {
-	begin func([]T)
+	inFlightMin int
+	begin       func([]T)
 
 	mu struct {
 		sync.Mutex
@@ -33,8 +33,11 @@ type Batcher[T any] struct {
 }
 
 // New returns a Batcher that starts each batch of requests by calling the given function. That
-// function must not block, and may retain the slice.
-func New[T any](begin func([]T)) *Batcher[T] { return &Batcher[T]{begin: begin} }
+// function must not block, and may retain the slice. With fewer than inFlightMin requests in flight, the
+// member has spare capacity, and requests start immediately.
+func New[T any](inFlightMin int, begin func([]T)) *Batcher[T] {
+	return &Batcher[T]{inFlightMin: inFlightMin, begin: begin}
+}
 
 // Add starts request, either immediately or as part of a later batch. The caller must call Done
 // when the request has finished.
@@ -63,7 +66,7 @@ func (w *Batcher[T]) Done(n int) {
 }
 
 func (w *Batcher[T]) isDueLocked() bool {
-	return w.mu.inFlight < inFlightMin || len(w.mu.held) >= min(w.mu.inFlight/share, SizeMax)
+	return w.mu.inFlight < w.inFlightMin || len(w.mu.held) >= min(w.mu.inFlight/share, SizeMax)
 }
 
 // unlock releases w.mu. If isDue is true, it then starts the delayed requests.

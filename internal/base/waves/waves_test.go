@@ -10,7 +10,8 @@ import (
 func TestWhoWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sizes := make(chan int, 1000)
-		w := New(func(wave []int) { sizes <- len(wave) })
+		const inFlightMin = CheapInFlightMin
+		w := New(inFlightMin, func(wave []int) { sizes <- len(wave) })
 		add := func(n int) {
 			for i := range n {
 				w.Add(i)

@@ -60,6 +60,7 @@ type Coordinator struct {
 	largeReads *largeReadLimiter
 	schedule   schedule.Schedule
 	readWaves  *waves.Batcher[*strictRead]
+	jointWaves *waves.Batcher[*jointRequest]
 	// lockQueues orders the requests that wait for locks, and snapshotQueues the transactions that only read.
 	lockQueues, snapshotQueues turns.Queues[replica.Key, *strict.Queued]
 	// newer holds the newest cluster state that another member has sent with a refusal, until AdoptStates takes it.
@@ -93,7 +94,8 @@ func New(c Config) *Coordinator {
 		wantsJoints: make(chan struct{}, 1),
 		latest:      c.Node.State,
 	}
-	made.readWaves = waves.New(made.beginWave)
+	made.readWaves = waves.New(waves.CheapInFlightMin, made.beginWave)
+	made.jointWaves = waves.New(jointsInFlightMin, made.beginJointWave)
 	return made
 }
 

@@ -71,12 +71,14 @@ func (o stoppableOp) Step(now time.Time, e replica.Event) quorum.Effects {
 func (m *transactionHost) JointView() quorum.JointView { return m.c.jointView(m.deadline) }
 
 func (m *transactionHost) Run(op quorum.Op) quorum.Result {
-	// The op keeps the deadline itself, and may work for other requests too.
-	w := waiter{ctx: context.WithoutCancel(m.caller), kind: metrics.Put, key: m.primary}
-	result, _ := Await(func(done func(quorum.Result, error)) {
+	w := waiter{ctx: m.steps, kind: metrics.Put, key: m.primary}
+	result, err := Await(func(done func(quorum.Result, error)) {
 		w.done = done
-		m.c.launch(stoppableOp{op, m.c}, quorum.View{}, w)
+		m.c.launch(op, quorum.View{}, w)
 	})
+	if err != nil {
+		result.Err = replica.AsError(err)
+	}
 	return result
 }
 

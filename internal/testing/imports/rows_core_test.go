@@ -135,7 +135,6 @@ var coreRows = []row{
 		folder: "replica/joint", pure: true, std: pureBans,
 		why:     "joint holds the rules of transactions in one phase, which quorum and vnode carry out",
 		within:  []string{"ring", "replica/causal", "replica", "replica/register"},
-		outside: []string{xxhash},
 	},
 	{
 		folder: "replica/txn", pure: true, std: pureBans,

@@ -57,8 +57,8 @@ var servingRows = []row{
 	{
 		folder: "internal/feature/txn/strict", pure: true, std: pureBans,
 		why:    "strict decides what the transactions of clients read and write, for members and for the simulation",
-		within: []string{"replica/causal", "replica", "replica/joint", "replica/register", "quorum", "replica/txn", "internal/feature/txn/queue"},
-		tests:  []string{"internal/feature/txn/turns", "cluster/state", "ring"},
+		within: []string{"replica/causal", "replica", "replica/joint", "replica/register", "quorum", "ring", "replica/txn", "internal/feature/txn/queue"},
+		tests:  []string{"internal/feature/txn/turns", "cluster/state"},
 	},
 	{
 		folder: "internal/feature/txn/queue", pure: true, std: pureBans,

@@ -122,7 +122,7 @@ var testingRows = []row{
 		why: "the simulator steps the machines in one thread, so that a seed gives the same history every time",
 		within: []string{
 			"internal/testing/vnodetest", "internal/testing/sim/...", "internal/feature/feed/wake", "internal/feature/site/pass", "ring/...", "replica/causal/...", "replica/crdt/...", "replica",
-			"replica/joint", "replica/register", "vnode", "vnode/batch", "quorum", "quorum/liveness", "handoff/...", "storage/...", "cluster/state", "internal/feature/ordered", "internal/format/term",
+			"replica/register", "vnode", "vnode/batch", "quorum", "quorum/liveness", "handoff/...", "storage/...", "cluster/state", "internal/feature/ordered", "internal/format/term",
 			"internal/feature/site/home", "internal/feature/site/mirror/...", "replica/txn", "internal/feature/txn/queue", "internal/feature/txn/strict",
 			"internal/peer/wire",
 		},

@@ -46,6 +46,16 @@ var joint = []Plant{
 		Simulated: &Simulated{Joints: true, Seed: 1, Violations: halfJoint},
 	},
 	{
+		Name:    "joint-read-not-confirmed",
+		Mistake: "a coordinator answers a transaction that only reads although the other owner has later states",
+		Edits: []Edit{{
+			File: "quorum/joint_write.go",
+			Old:  "ballot == 0 || ballot > w.unchanged[key].Base",
+			New:  "ballot == 0",
+		}},
+		Simulated: &Simulated{Joints: true, Seed: 1, Violations: halfJoint},
+	},
+	{
 		Name:    "joint-keys-served-while-held",
 		Mistake: "an owner serves a key that a joint write holds, so a plain write and the transaction both build on one state",
 		Edits: []Edit{{

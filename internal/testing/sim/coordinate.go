@@ -98,7 +98,9 @@ func (f *quorumDriver) step(e replica.Event) {
 
 // observe records which member coordinates a write.
 func (f *quorumDriver) observe(s replica.Send) {
-	f.m.observeJoint(s)
+	if f.isJoint {
+		f.m.observeJoint(s)
+	}
 	switch m := s.Message.(type) {
 	case replica.Coordinate:
 		if s.Fallback {

@@ -9,7 +9,7 @@ import (
 	"github.com/ringd/ringd/internal/feature/txn/strict"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/replica/joint"
+	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
 )
@@ -25,8 +25,8 @@ func (w *world) hasJoints() bool { return w.config.Workloads == WithJoints }
 // shares the partition of the first.
 func (w *world) alignStrictKeys() {
 	first := w.strictKeys[0]
-	ownersOf := func(k *strictKey) joint.Owners {
-		owners, _ := joint.OwnersOf(k.ownersIn(w.raft.state.Ring))
+	ownersOf := func(k *strictKey) ring.JointOwners {
+		owners, _ := ring.JointOwnersOf(k.ownersIn(w.raft.state.Ring))
 		return owners
 	}
 	for i, k := range w.strictKeys[1:] {
@@ -138,6 +138,8 @@ func (m *member) observeJoint(s replica.Send) {
 		default:
 			m.reach("joint: aborted")
 		}
+	case replica.Read:
+		m.reach("joint: confirmed by a read")
 	case replica.Transact:
 		m.reach("joint: transaction forwarded")
 	}
@@ -199,6 +201,10 @@ func (h *transactionHost) Run(op quorum.Op) quorum.Result {
 		})
 	})
 	return result
+}
+
+func (h *transactionHost) CommitJointly(plan quorum.JointPlan, transactions []replica.JointTransaction, _ bool) quorum.Result {
+	return h.Run(quorum.NewJointWrite(h.JointView(), plan, transactions))
 }
 
 // AllowJointWrites does nothing in the runs WithBatches, which stand for a cluster that is being upgraded.

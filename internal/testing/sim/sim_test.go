@@ -201,7 +201,7 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 var (
 	jointsWantedSoon = []string{
 		"joint: accepted", "joint: aborted", "joint: found accepted", "joint: recovered with one owner",
-		"joint: several transactions", "joint: transaction forwarded", "joint: crash between two steps",
+		"joint: confirmed by a read", "joint: several transactions", "joint: transaction forwarded", "joint: crash between two steps",
 		"joint: start with a pending record", "joint: start with a decided record",
 	}
 	jointsWanted = []string{"joint: corrupt record"}

@@ -26,7 +26,7 @@ func (qs *keysetQueues[T]) init(s *Store, work func(queueConsumer[T])) {
 	qs.store = s
 	qs.work = work
 	qs.mu.waiting = make(map[keyset.ID][]T)
-	qs.waves = waves.New(func(ids []keyset.ID) {
+	qs.waves = waves.New(waves.CheapInFlightMin, func(ids []keyset.ID) {
 		l := s.loops.pick()
 		l.do(func() {
 			for _, id := range ids {

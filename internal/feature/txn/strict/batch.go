@@ -7,8 +7,8 @@ import (
 	"github.com/ringd/ringd/internal/feature/txn/queue"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/replica/joint"
 	"github.com/ringd/ringd/replica/txn"
+	"github.com/ringd/ringd/ring"
 )
 
 // This file lets the transactions that wait at one member for the same keys share a read. The leader
@@ -33,8 +33,11 @@ type QueueingMember interface {
 	CountShared(transactions int)
 	// JointView returns what the ops of a joint write need to know, with the request's deadline.
 	JointView() quorum.JointView
-	// Run runs an op of a joint write, and returns its result. The op may go on afterwards.
+	// Run runs the op that forwards a transaction, and returns its result.
 	Run(quorum.Op) quorum.Result
+	// CommitJointly runs quorum.NewJointWrite, and returns its result. If mayShare is set, the joint write may
+	// have further transactions, on other keys.
+	CommitJointly(plan quorum.JointPlan, transactions []replica.JointTransaction, mayShare bool) quorum.Result
 	// AllowJointWrites has the cluster state allow joint writes, in the background, if all members can.
 	AllowJointWrites()
 	// CountJoint counts transactions that one joint write has carried out.
@@ -63,7 +66,7 @@ type Queued struct {
 	answer *sharedAnswer
 
 	// owners is zero unless the transaction may take part in a joint write (see joint.go).
-	owners joint.Owners
+	owners ring.JointOwners
 	// leftOut counts the joint writes that have not carried the transaction out.
 	leftOut int
 }
@@ -103,9 +106,9 @@ func TransactInQueue(m QueueingMember, r *Request, isForwarded bool) (Result, er
 	case t.onlyReads() && len(t.keys) > sharedSnapshotKeysMax:
 		return t.run()
 	case t.onlyReads():
-		return q.read(p)
+		return q.read(p, isForwarded)
 	}
-	if answer := q.routeToCoordinator(isForwarded); answer != nil {
+	if answer := q.routeToCoordinator(!isForwarded); answer != nil {
 		return answer.result, answer.err
 	}
 	if q.isJoint() || r.IsDecisive() && !r.Once && !r.Repeated {
@@ -117,9 +120,15 @@ func TransactInQueue(m QueueingMember, r *Request, isForwarded bool) (Result, er
 }
 
 // read executes a transaction that only reads. It has a queue of its own, so that it waits for no lock.
-func (q *Queued) read(p *Place) (Result, error) {
+// But if writers are busy with its keys, a snapshot would probably fail, so it first tries to join them.
+func (q *Queued) read(p *Place, isForwarded bool) (Result, error) {
 	t := q.transaction
-	_, readers := q.member.Queues()
+	writers, readers := q.member.Queues()
+	if isForwarded || 2*writers.InUse(t.keys) >= len(t.keys) {
+		if answer := q.readJointly(false); answer != nil {
+			return answer.result, answer.err
+		}
+	}
 	if shared := readers.InUse(t.keys); shared > 0 && 2*shared < len(t.keys) {
 		return t.run() // a shared read would save little, and its own keys would fill the batch
 	}
@@ -145,6 +154,9 @@ func (q *Queued) read(p *Place) (Result, error) {
 		}
 		if result, isSnapshot, err := t.snapshotQueued(readers, p); isSnapshot || err != nil {
 			return result, err
+		}
+		if answer := q.readJointly(!isForwarded); answer != nil {
+			return answer.result, answer.err
 		}
 		return t.awaitKeysAndLock()
 	}

@@ -85,8 +85,12 @@ func (h *host) JointView() quorum.JointView {
 }
 
 func (h *host) Run(quorum.Op) quorum.Result { panic("a joint write without three owners") }
-func (h *host) AllowJointWrites()           {}
-func (h *host) CountJoint(int)              {}
+func (h *host) CommitJointly(quorum.JointPlan, []replica.JointTransaction, bool) quorum.Result {
+	return h.Run(nil)
+}
+
+func (h *host) AllowJointWrites() {}
+func (h *host) CountJoint(int)    {}
 
 func (h *host) Detached(deadline time.Time) (Member, func()) {
 	return &host{cluster: h.cluster, deadline: deadline}, func() {}

@@ -1,11 +1,15 @@
 package strict
 
 import (
+	"slices"
 	"time"
 
+	"github.com/ringd/ringd/internal/feature/txn/queue"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/joint"
+	"github.com/ringd/ringd/replica/txn"
+	"github.com/ringd/ringd/ring"
 )
 
 // This file commits transactions in joint writes (see package joint). A transaction goes to the
@@ -22,14 +26,15 @@ const (
 	jointRetryAfter = time.Millisecond
 )
 
-func (q *Queued) isJoint() bool { return q.owners != joint.Owners{} }
+func (q *Queued) isJoint() bool { return q.owners != ring.JointOwners{} }
 
 // routeToCoordinator sets q.owners if this member may commit the transaction in a joint write. If
-// another member may, it sends the transaction there, and returns the answer. Otherwise it returns nil.
+// another member may, and mayForward is set, it sends the transaction there, and returns the answer.
+// Otherwise it returns nil.
 //
 // A retry always takes locks: its answer speaks for other attempts too, which only a step at the primary
 // key can rule out.
-func (q *Queued) routeToCoordinator(isForwarded bool) *sharedAnswer {
+func (q *Queued) routeToCoordinator(mayForward bool) *sharedAnswer {
 	t := q.transaction
 	r := t.request
 	if r.Repeated || r.bytes() > jointBytesMax {
@@ -43,11 +48,42 @@ func (q *Queued) routeToCoordinator(isForwarded bool) *sharedAnswer {
 		q.member.AllowJointWrites()
 	case plan.Owners.Coordinator() == v.Self:
 		q.owners = plan.Owners
-	case !isForwarded:
-		result := q.member.Run(quorum.NewTransactForward(v, plan, (*replica.Transact)(r), r.Once || r.IsDecisive()))
+	case mayForward:
+		result := q.member.Run(quorum.NewTransactForward(v, plan, (*replica.Transact)(r), t.onlyReads() || r.isRepeatable()))
 		return answerIn(result, 0)
 	}
 	return nil
+}
+
+// readJointly has a transaction that only reads take part in a joint write, which shows its keys at one
+// moment however often they change. It returns nil if that has not worked in time.
+func (q *Queued) readJointly(mayForward bool) *sharedAnswer {
+	t := q.transaction
+	if answer := q.routeToCoordinator(mayForward && len(t.request.Operations) > 0); answer != nil {
+		answer.err = txn.WithOutcome(answer.err, false)
+		return answer
+	}
+	if !q.isJoint() {
+		return nil
+	}
+	writers, _ := q.member.Queues()
+	// A leader may go on using its followers' fields after they have left.
+	reader := &Queued{transaction: t, member: q.member, owners: q.owners}
+	p := &Place{Keys: t.keys, Shares: true, Deadline: q.member.Deadline(), Item: reader}
+	until := t.Now().Add(min(readerWaitMax, shareUntil(t.Now(), p.Deadline).Sub(t.Now())))
+	for {
+		switch status := writers.Await(p, func(queue.Status) time.Time { return until }); {
+		case status == queue.Leading && p.Shares:
+			reader.leadWriters(writers, p)
+		case status == queue.Leading:
+			writers.End(p, nil, nil)
+			return nil
+		case status == queue.Done && reader.answer != nil && reader.answer.err == nil:
+			return reader.answer
+		default:
+			return nil
+		}
+	}
 }
 
 // answerIn returns the answer to the transaction with the given position in an op's result, or nil if
@@ -74,12 +110,14 @@ func (q *Queued) commitJointly(batch []*Place) (alone, again []*Place) {
 	for i, p := range batch {
 		t := p.Item.transaction
 		transactions[i] = replica.JointTransaction{
-			Transact:   (*replica.Transact)(t.request),
-			Primary:    t.keys[0],
-			IsDecisive: t.request.IsDecisive(),
+			Transact:     (*replica.Transact)(t.request),
+			Primary:      t.keys[0],
+			IsRepeatable: !t.onlyReads() && t.request.isRepeatable(),
 		}
 	}
-	result := q.member.Run(quorum.NewJointWrite(v, plan, transactions))
+	// What has failed once goes by itself, so that its keys don't keep unrelated ones from committing.
+	isFirstTry := !slices.ContainsFunc(batch, func(p *Place) bool { return p.Item.leftOut > 0 })
+	result := q.member.CommitJointly(plan, transactions, isFirstTry)
 	for i, p := range batch {
 		if p.Item.answer = answerIn(result, i); p.Item.answer != nil {
 			continue

@@ -82,6 +82,9 @@ func (r *Request) IsDecisive() bool {
 	})
 }
 
+// isRepeatable reports whether a request that writes may be retried after an unknown outcome.
+func (r *Request) isRepeatable() bool { return r.Once || r.IsDecisive() }
+
 func (r *Request) isDecisive(k replica.Key) bool { return r.versionOf(k) != 0 && r.isWritten(k) }
 
 func (r *Request) isWritten(k replica.Key) bool { return r.writeOf(k) != nil }
