@@ -62,3 +62,33 @@ func TestSlowOwnersThatFallSilentHaveFailed(t *testing.T) {
 		t.Errorf("the health is %d", got)
 	}
 }
+
+func TestACoordinatorIsAvoidedOnlyIfTheOthersAreBetter(t *testing.T) {
+	well := replica.Answer{Message: replica.PingAnswer{}}
+	slow := replica.Answer{Message: replica.PingAnswer{LastSync: 300 * time.Millisecond}}
+	for name, c := range map[string]struct {
+		outcomes [3]replica.Event // the coordinator's comes first
+		after    time.Duration
+		want     Health
+	}{
+		"all are well":        {[3]replica.Event{well, well, well}, 0, Healthy},
+		"its disk is slow":    {[3]replica.Event{slow, well, well}, 0, Slow},
+		"another is as slow":  {[3]replica.Event{slow, slow, well}, 0, Healthy},
+		"that was long ago":   {[3]replica.Event{slow, well, well}, time.Minute, Healthy},
+		"it was just asked":   {[3]replica.Event{nil, well, well}, 0, Healthy},
+		"it is paused":        {[3]replica.Event{nil, well, well}, AnswerWithin, Failed},
+		"it can't be reached": {[3]replica.Event{replica.Lost{}, well, well}, 0, Failed},
+	} {
+		var d Detector
+		now := time.Now()
+		owners := d.Ping(now, OwnerWait{Owners: []ring.MemberID{{1}, {2}, {3}}})
+		for i, outcome := range c.outcomes {
+			if outcome != nil {
+				d.Observe(owners[i], outcome, 0)
+			}
+		}
+		if got := d.CoordinatorHealth(now.Add(c.after), owners[0], owners, time.Time{}); got != c.want {
+			t.Errorf("%s: the health is %d, want %d", name, got, c.want)
+		}
+	}
+}

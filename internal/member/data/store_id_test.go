@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/internal/testing/nodetest"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode"
 )
 
 // A start marks exactly the partitions that lost data, and the next start does not mark them again.
@@ -97,4 +98,28 @@ func TestIdentifyStore(t *testing.T) {
 	says(t, err, errDisk.Error())
 	must(t, store.Close())
 	says(t, identifyStore(store, dir, clusterState, 0, discard), "the name of the store")
+}
+
+// The records of joint writes belong to no partition, so their loss concerns all.
+func TestLostRecordsOfJointWritesMakeAllVnodesIncomplete(t *testing.T) {
+	t.Parallel()
+	dir, err := datadir.Open(t.TempDir(), "a")
+	must(t, err)
+	defer dir.Close()
+	node, _ := nodetest.Idle(t, dir.ID(), ring.MemberID{3})
+	clusterState := *node.State()
+	store := openStoreIn(t, dir.Path("store"))
+	setRecord(t, store, storage.JointKey(1), []byte("outdated"))
+	lost := []storage.Range{{Lower: storage.JointKey(2), Upper: storage.JointKey(3)}}
+	for _, clusterState.HasJointWrites = range []bool{false, true} {
+		b := new(storage.Batch)
+		must(t, errOf(markLost(b, store, dir, &clusterState, true, lost)))
+		must(t, errOf(store.Apply(b)))
+		isKept := errOf(store.Get(storage.JointKey(1))) == nil
+		for p := range ring.PartitionID(8) {
+			isOwner := clusterState.Ring.IsOwner(p, 3, dir.ID())
+			equal(t, "is complete", vnode.IsComplete(store, p), isKept || !isOwner)
+		}
+		equal(t, "the other record is kept", isKept, !clusterState.HasJointWrites)
+	}
 }
