@@ -17,11 +17,22 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// TestEditsOfBusyKeys uses the embedded client of each member, so that most writes of the strict key are forwarded.
-func TestEditsOfBusyKeys(t *testing.T) {
+// Transactions on keys with five owners take locks.
+func TestEditsOfBusyKeysWithLocks(t *testing.T) {
 	t.Parallel()
-	c := membertest.StartCluster(t, 3)
-	c.Create(t, replica.NewStrictBucketType("strict", 3))
+	testEditsOfBusyKeys(t, membertest.StartCluster(t, 5))
+}
+
+func TestEditsOfBusyKeysWithJointWrites(t *testing.T) {
+	t.Parallel()
+	c := startJointCluster(t, 3)
+	testEditsOfBusyKeys(t, c.Cluster)
+	c.awaitNoHolds(t)
+}
+
+// testEditsOfBusyKeys uses the embedded client of each member, so that most writes of the strict key are forwarded.
+func testEditsOfBusyKeys(t *testing.T, c *membertest.Cluster) {
+	c.Create(t, replica.NewStrictBucketType("strict", len(c.Members)))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var clients []*client.Client

@@ -3,7 +3,10 @@ package strict_test
 import (
 	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -92,6 +95,7 @@ func TestJointWrites(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"feeds, indexes and quotas": c.testDerivedData,
 		"lost answers":              c.testLostAnswers,
+		"idempotency keys":          c.testIdempotencyKeys,
 		"plain writes":              c.testPlainWrites,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -220,6 +224,38 @@ func (c jointCluster) testLostAnswers(t *testing.T) {
 		increment(c.Members[0])
 	})
 	want := fmt.Sprint(sent.Load())
+	expect.Equal(t, "the values", []string{valueAt(t, b, "a"), valueAt(t, b, "b")}, []string{want, want})
+}
+
+// The repetitions go to all members, and get the first answer.
+func (c jointCluster) testIdempotencyKeys(t *testing.T) {
+	b := c.create(t, &ringdv1.BucketType{Name: "keyed"})
+	c.transact(t, b.PutOp("a", []byte("0")), b.PutOp("b", []byte("0")))
+	body := fmt.Sprintf(`{"type":"keyed","bucket":"b","operations":[
+		{"patch":{"key":"a","json_patch":%[1]s}},{"patch":{"key":"b","json_patch":%[1]s}}]}`, addOne)
+	sent := 0
+	post := func(at *membertest.Member) string {
+		r := expect.Got(http.NewRequestWithContext(patiently(t), http.MethodPost,
+			"http://"+at.Endpoints().HTTP+"/v1/transactions", strings.NewReader(body)))(t)
+		r.Header.Set("Idempotency-Key", fmt.Sprint("transfer-", sent))
+		r.Close = true
+		response := expect.Got(http.DefaultClient.Do(r))(t)
+		defer response.Body.Close()
+		answer := string(expect.Got(io.ReadAll(response.Body))(t))
+		expect.Equal(t, "the status of "+answer, response.StatusCode, http.StatusOK)
+		return answer
+	}
+	for _, first := range c.Members {
+		var answer string
+		c.untilJoint(t, func() {
+			sent++
+			answer = post(first)
+		})
+		for _, m := range c.Members {
+			expect.Equal(t, "the answer to a repetition", post(m), answer)
+		}
+	}
+	want := fmt.Sprint(sent)
 	expect.Equal(t, "the values", []string{valueAt(t, b, "a"), valueAt(t, b, "b")}, []string{want, want})
 }
 
