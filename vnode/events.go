@@ -7,7 +7,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Event is one of Request or *Request, *Fetch, Pass, Synced, Installed, CacheLimits, Room, Clock and Stop.
+// Event is one of Request or *Request, *Fetch, Pass, Synced, Installed, CacheLimits, Room, Clock, ResumeJoints
+// and Stop.
 type Event interface{ event() }
 
 // Request is a message for a vnode. It gets one answer, or two if it is a
@@ -95,14 +96,19 @@ type Clock struct {
 	At time.Time
 }
 
+// ResumeJoints has the executor finish the decided joint writes of Config.Joints. The caller sends it once
+// it can handle the effects of a request.
+type ResumeJoints struct{}
+
 // Stop ends the executor. Its last batch marks the vnodes as cleanly stopped, and later requests are refused.
 type Stop struct{}
 
-func (Request) event()     {}
-func (Pass) event()        {}
-func (Synced) event()      {}
-func (Installed) event()   {}
-func (CacheLimits) event() {}
-func (Room) event()        {}
-func (Clock) event()       {}
-func (Stop) event()        {}
+func (Request) event()      {}
+func (Pass) event()         {}
+func (Synced) event()       {}
+func (Installed) event()    {}
+func (CacheLimits) event()  {}
+func (Room) event()         {}
+func (Clock) event()        {}
+func (ResumeJoints) event() {}
+func (Stop) event()         {}

@@ -44,6 +44,8 @@ type holds struct {
 	last        uint64 // the number of the latest hold
 	count       int
 	waiting     int // the requests that wait for a hold
+	// checkAt is when the executor next looks for requests that wait for long holds.
+	checkAt time.Time
 	// resumed has the requests that the executor handles as soon as the current one is done.
 	resumed []Request
 }
@@ -92,10 +94,13 @@ func (hs *holds) resume(h *hold) {
 	h.delaysSession = false
 }
 
-func (hs *holds) resumeAll() {
+// resumeAll resumes the requests that wait for any hold that matches.
+func (hs *holds) resumeAll(matches func(*hold) bool) {
 	for _, id := range slices.Sorted(maps.Keys(hs.byPartition)) {
 		for _, h := range hs.byPartition[id] {
-			hs.resume(h)
+			if matches(h) {
+				hs.resume(h)
+			}
 		}
 	}
 }
@@ -151,13 +156,16 @@ func (x *Executor) holdBefore(env *replica.Envelope) *hold {
 	switch env.Message.(type) {
 	case replica.WatchTransactions, replica.Unsettled, replica.ListCell, replica.ExportRange:
 		return x.holds.find(env.Partition, isEarlier)
+	}
+	if !x.view.Types[typeOf(env.Message)].IsStrict {
+		return nil
+	}
+	switch env.Message.(type) {
 	case replica.List, replica.Range, replica.Changes:
-		if x.view.Types[typeOf(env.Message)].IsStrict {
-			return x.holds.find(env.Partition, isEarlier)
-		}
+		return x.holds.find(env.Partition, isEarlier)
 	case replica.MemberScan:
 		for id := range x.ids() {
-			if h := x.holds.find(id, isEarlier); h != nil && x.view.Types[typeOf(env.Message)].IsStrict {
+			if h := x.holds.find(id, isEarlier); h != nil {
 				return h
 			}
 		}
@@ -177,7 +185,7 @@ func needsNoHolds(m replica.Message) bool {
 // awaitFreeKeys returns an error unless a joint write may now hold the given keys of one partition.
 func (x *Executor) awaitFreeKeys(keys []replica.JointState) error {
 	id := keys[0].Partition
-	if h := x.holds.find(id, func(h *hold) bool { return h.delaysSession }); h != nil && !x.giveUpIfLong(h) {
+	if h := x.holds.find(id, func(h *hold) bool { return h.delaysSession }); h != nil && !x.isLong(h) {
 		return heldError{h}
 	}
 	for i := range keys {
@@ -188,42 +196,38 @@ func (x *Executor) awaitFreeKeys(keys []replica.JointState) error {
 	return nil
 }
 
-// await returns the error that makes the current request wait for h, which may be nil. A write that the
-// member coordinates waits however long the hold is, because no other owner would take it over.
+// await returns the error that makes the current request wait for h, which may be nil.
 func (x *Executor) await(h *hold) error {
-	if h == nil {
+	switch {
+	case h == nil:
 		return nil
-	}
-	if x.giveUpIfLong(h) && !isOwnWrite(x.current) {
+	case x.isLong(h) && !x.outwaitsLongHolds(&x.current):
 		return errHeldTooLong
 	}
 	return heldError{h}
 }
 
-func isOwnWrite(r Request) bool {
-	_, isPropose := r.Envelope.Message.(replica.Propose)
-	return isPropose
-}
-
-// giveUpIfLong reports whether h has lasted too long. If so, it refuses the requests that wait for h,
-// except for the member's own writes that still have time.
-func (x *Executor) giveUpIfLong(h *hold) bool {
+func (x *Executor) isLong(h *hold) bool {
 	if h.since.IsZero() {
 		h.since = x.view.Now
 	}
-	if x.view.Now.Sub(h.since) < longHold {
-		return false
+	return x.view.Now.Sub(h.since) >= longHold
+}
+
+// outwaitsLongHolds reports whether r is a write that this member coordinates, and still has time. No other
+// owner would take it over.
+func (x *Executor) outwaitsLongHolds(r *Request) bool {
+	_, isPropose := r.Envelope.Message.(replica.Propose)
+	return isPropose && x.view.Now.Before(r.Envelope.Deadline)
+}
+
+// resumeBehindLongHolds has the requests that wait for a long hold handled again, which refuses most of them.
+func (x *Executor) resumeBehindLongHolds() {
+	hs := &x.holds
+	if hs.waiting > 0 && !x.view.Now.Before(hs.checkAt) {
+		hs.checkAt = x.view.Now.Add(longHold / 4)
+		hs.resumeAll(x.isLong)
 	}
-	h.delaysSession = false
-	h.waiting = slices.DeleteFunc(h.waiting, func(r Request) bool {
-		if isOwnWrite(r) && x.view.Now.Before(r.Envelope.Deadline) {
-			return false
-		}
-		x.holds.waiting--
-		x.fail(&r, errHeldTooLong)
-		return true
-	})
-	return true
 }
 
 // waitForHold keeps the current request until h ends.

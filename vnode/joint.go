@@ -50,6 +50,8 @@ type jointWrites struct {
 	// decided has those whose decision is in the open batch, and leaving those that it passes on.
 	decided []decision
 	leaving []Pass
+	// restored has the decided ones from before the member's start, until the event ResumeJoints.
+	restored []*jointWrite
 	// stalled has those whose stores have failed. They are tried again from retryAt on.
 	stalled []*jointWrite
 	retryAt time.Time

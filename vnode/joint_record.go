@@ -82,9 +82,8 @@ func LoseJoints(b *storage.Batch, left storage.Reader, self ring.MemberID, clust
 	return nil
 }
 
-// restoreJoints holds this executor's keys of the unfinished joint writes, and resumes the second pass
-// of those that begin here. The member does not vote for what it stores in that pass, because it may have
-// stored the states before, and have given up the vote since.
+// restoreJoints holds this executor's keys of the unfinished joint writes, and keeps the decided ones
+// whose second pass begins here.
 func (x *Executor) restoreJoints(joints Joints) {
 	for _, record := range slices.Concat(joints.Pending, joints.Decided) {
 		j := &jointWrite{id: record.ID, epoch: record.Epoch, keys: x.inVisitOrder(record.Offers[0]), hasRecord: true}
@@ -98,9 +97,18 @@ func (x *Executor) restoreJoints(joints Joints) {
 			}
 		}
 		if isHere && !isPending {
-			x.beginSecondPass(j)
+			x.joints.restored = append(x.joints.restored, j)
 		}
 	}
+}
+
+// resumeRestored begins the second pass of the restored joint writes. The member does not vote for what
+// it stores in that pass, because it may have stored the states before, and have given up the vote since.
+func (x *Executor) resumeRestored() {
+	for _, j := range x.joints.restored {
+		x.beginSecondPass(j)
+	}
+	x.joints.restored = nil
 }
 
 // encodeJoint returns the stored form of a pending record, or of a decided one if j has no slots:

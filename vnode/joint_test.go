@@ -97,7 +97,10 @@ func (b *bench) restartWithJoints() []replica.PendingJoint {
 	noError(b.t, err)
 	b.disk.Sync()
 	b.crash()
+	// The member is not ready for the effects of a store before it says so.
 	b.install()
+	b.equal("batches and notices of the first step", len(b.open)+len(b.notices), 0)
+	b.step(vnode.ResumeJoints{})
 	b.answered(nil)
 	return b.config.Joints.Pending
 }

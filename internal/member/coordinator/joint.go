@@ -18,12 +18,12 @@ const (
 	allowJointsEvery  = time.Second
 )
 
-// RunJoints recovers the joint writes that were pending when the member started. It also allows joint
+// RunJoints finishes the joint writes that were unfinished when the member started. It also allows joint
 // writes in the cluster state once a transaction could use one. When ctx ends, it ends all joint writes.
 func (c *Coordinator) RunJoints(ctx context.Context) {
 	defer c.hasStopped.Store(true)
 	if c.pool != nil {
-		for _, pending := range c.pool.PendingJoints() {
+		for _, pending := range c.pool.ResumeJoints() {
 			op := quorum.NewJointRecovery(c.jointView(time.Time{}), pending)
 			c.launch(stoppableOp{op, c}, quorum.View{}, waiter{ctx: ctx, kind: metrics.Put})
 		}

@@ -53,7 +53,7 @@ var joint = []Plant{
 			Old:  "ballot == 0 || ballot > w.unchanged[key].Base",
 			New:  "ballot == 0",
 		}},
-		Simulated: &Simulated{Joints: true, Seed: 1, Violations: halfJoint},
+		Simulated: &Simulated{Joints: true, Seed: 141, Violations: halfJoint},
 	},
 	{
 		Name:    "joint-keys-served-while-held",
