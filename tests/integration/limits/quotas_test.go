@@ -106,6 +106,13 @@ func TestWhatAQuotaRefuses(t *testing.T) {
 				m.Metric(t, "bucket_type_stored_bytes", "plain") > 0
 		})
 	})
+	t.Run("a deleted prefix", func(t *testing.T) {
+		b := create(t, &ringdv1.BucketType{Name: "prefixed"})
+		expect.NoError(t, expect.ErrOf(b.Put(ctx, "k", []byte("{}"))))
+		awaitUsage(t, m, "prefixed", 3, 3)
+		expect.NoError(t, expect.ErrOf(b.DeletePrefix(ctx, "k")))
+		awaitUsage(t, m, "prefixed", 0, 0)
+	})
 	t.Run("sets", func(t *testing.T) {
 		set := create(t, &ringdv1.BucketType{Name: "sets", Data: ringdv1.DataKind_DATA_KIND_SET}).Set("k")
 		expect.NoError(t, set.Add(ctx, []string{"a"}))

@@ -55,6 +55,7 @@ func writesTo(ctx context.Context, c *client.Client) map[string]func() error {
 		"add":       func() error { return set.Add(ctx, []string{"e"}) },
 		"clear":     func() error { return set.Clear(ctx) },
 		"restore":   func() error { return errOf(ringdv1.NewRecordsClient(c.Conn()).Restore(ctx, restore)) },
+		"prefix":    func() error { return errOf(b.DeletePrefix(ctx, "k")) },
 		"drop": func() error {
 			return errOf(ringdv1.NewDropsClient(c.Conn()).DropBucket(ctx, &ringdv1.DropBucketRequest{BucketType: "t", Bucket: []byte("b")}))
 		},
@@ -99,6 +100,18 @@ func TestAReadOnlyStandby(t *testing.T) {
 		open()
 		west.put("t", name, "v")
 	}
+}
+
+func TestDeletedPrefixReachesAnotherSite(t *testing.T) {
+	t.Parallel()
+	east, west := startSite(t, "east", 1, 8), startSite(t, "west", 1, 8)
+	east.create(plain("t"))
+	west.link(east, "t")
+	east.fill("t", "acme", 20, "v")
+	east.fill("t", "other", 3, "v")
+	west.awaitKeys("t", 23)
+	must(t, errOf(east.bucket("t").DeletePrefix(t.Context(), "acme")))
+	west.awaitKeys("t", 3)
 }
 
 // The standby has three owners for each key, and is dialled.
