@@ -3,6 +3,7 @@ package term
 import (
 	"crypto/sha256"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -14,7 +15,7 @@ import (
 // field. The SortCode of a tuple consists of:
 //
 //	the number of leading fields, as a digit
-//	a sortkey part for each leading term (see leadingCode)
+//	a sortkey part for each leading term (see appendLeading)
 //	a sortkey part with the SortCode of the last term
 //	the spelling of each leading term, with a comma after each
 //
@@ -25,31 +26,27 @@ import (
 // kindHash begins the code of a long leading text.
 const kindHash = "h"
 
-// leadingCode returns the code of a leading term. Leading terms need no order, so a hash stands for a
-// long text, and a query never has to read values to tell two of them apart.
-func leadingCode(text string) SortCode {
-	if n, ok := numberCode(text); ok {
-		return n
-	}
-	if len(text) < textBytesMax {
-		return textCode(text)
-	}
-	sum := sha256.Sum256([]byte(text))
-	return kindHash + SortCode(sum[:])
-}
-
-// leadingPrefix returns the beginning of the codes of all tuples with the given leading terms.
-func leadingPrefix(leading []Term) []byte {
-	prefix := []byte{'0' + byte(len(leading))}
+// appendLeading appends the beginning of the codes of all tuples with the given leading terms. These need
+// no order, so a hash stands for a long text, and a query never has to read values to tell two of them apart.
+func appendLeading(dst []byte, leading []Term) []byte {
+	dst = append(dst, '0'+byte(len(leading)))
 	for _, t := range leading {
-		prefix = sortkey.Append(prefix, []byte(leadingCode(t.Text)))
+		if n, ok := numberCode(t.Text); ok {
+			dst = sortkey.Append(dst, []byte(n))
+		} else if len(t.Text) < textBytesMax {
+			dst = sortkey.Append(append(dst, kindText...), []byte(t.Text))
+		} else {
+			sum := sha256.Sum256([]byte(t.Text))
+			dst = sortkey.Append(append(dst, kindHash...), sum[:])
+		}
 	}
-	return prefix
+	return dst
 }
 
 // tupleCode returns the code of a tuple, given the code of its last term.
 func tupleCode(leading []Term, last SortCode) SortCode {
-	code := sortkey.Append(leadingPrefix(leading), []byte(last))
+	var space [128]byte // enough for most codes
+	code := sortkey.Append(appendLeading(space[:0], leading), []byte(last))
 	for _, t := range leading {
 		if !t.IsNumber && readsAsNumber(t.Text) {
 			code = append(code, t.Text...)
@@ -61,20 +58,15 @@ func tupleCode(leading []Term, last SortCode) SortCode {
 
 // Last returns the code of the last term of a tuple. For a simple index, it returns c itself.
 func (c SortCode) Last() SortCode {
-	last, _ := c.cutTuple()
-	return last
-}
-
-func (c SortCode) cutTuple() (last SortCode, spellings string) {
 	if c == "" || !isDigits(string(c[:1])) {
-		return c, ""
+		return c
 	}
 	var part []byte
 	rest := []byte(c[1:])
 	for range c[0] - '0' + 1 {
 		part, rest, _ = sortkey.Cut(rest) // a malformed code gives an empty one, which no value has
 	}
-	return SortCode(part), string(rest)
+	return SortCode(part)
 }
 
 // termsByField returns the terms that v has in each field of a compound index, or nil if it lacks a field.
@@ -104,21 +96,25 @@ func (v *parsedValue) termsByField(index string) ([][]Term, error) {
 	return terms, nil
 }
 
-// tuples returns the tuples that v has in a compound index. A value that a put would refuse has none.
-func (v *parsedValue) tuples(index string) [][]Term {
-	byField, _ := v.termsByField(index)
-	count := 0
-	for _, terms := range byField {
-		count = max(count, len(terms))
-	}
-	tuples := make([][]Term, count)
-	for i := range tuples {
-		tuples[i] = make([]Term, len(byField))
-		for field, terms := range byField {
-			tuples[i][field] = terms[min(i, len(terms)-1)]
+// tuples yields the leading terms and the last term of each tuple that v has in a compound index. A value
+// that a put would refuse has none. The slice is valid only until the next tuple.
+func (v *parsedValue) tuples(index string) iter.Seq2[[]Term, Term] {
+	return func(yield func([]Term, Term) bool) {
+		byField, _ := v.termsByField(index)
+		count := 0
+		for _, terms := range byField {
+			count = max(count, len(terms))
+		}
+		tuple := make([]Term, len(byField))
+		for i := range count {
+			for field, terms := range byField {
+				tuple[field] = terms[min(i, len(terms)-1)]
+			}
+			if !yield(tuple[:len(tuple)-1], tuple[len(tuple)-1]) {
+				return
+			}
 		}
 	}
-	return tuples
 }
 
 // Leading is what a query asks of the leading fields of a compound index: a value for each, which matches
@@ -152,7 +148,7 @@ func (l Leading) Entries(last replica.KeyRange) replica.KeyRange {
 	if len(l.values) == 0 {
 		return last
 	}
-	prefix := SortCode(leadingPrefix(l.values))
+	prefix := SortCode(appendLeading(nil, l.values))
 	end := prefix + SortCode(last.To)
 	if last.To == "" {
 		end = SortCode(replica.PrefixRange(string(prefix)).To)
@@ -162,7 +158,7 @@ func (l Leading) Entries(last replica.KeyRange) replica.KeyRange {
 
 // Wants reports whether l matches the leading terms of an entry that is within [Leading.Entries].
 func (l Leading) Wants(at SortCode) bool {
-	_, rest := at.cutTuple()
+	rest := string(at[strings.LastIndexByte(string(at), 0x01)+1:]) // that byte ends the last part, and no spelling has it
 	for _, value := range l.values {
 		var spelling string
 		spelling, rest, _ = strings.Cut(rest, ",")

@@ -131,8 +131,7 @@ func (values Values) entries(index string) iter.Seq2[SortCode, Term] {
 			return
 		}
 		for i := range values {
-			for _, tuple := range values[i].tuples(index) {
-				leading, t := tuple[:len(tuple)-1], tuple[len(tuple)-1]
+			for leading, t := range values[i].tuples(index) {
 				for _, code := range t.appendCodes(space[:0]) {
 					if !yield(tupleCode(leading, code), t) {
 						return
