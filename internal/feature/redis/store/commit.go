@@ -50,7 +50,7 @@ func (t *transaction) lock(keys []command.Key) error {
 
 // lockKeysets sends the steps that lock keys in the given keysets, or that stage writes there.
 func (t *transaction) lockKeysets(keysets []replica.Key) error {
-	if sooner := clock.Now().Add(jointWaitMax); t.servesSeveral() && sooner.Before(t.until) {
+	if sooner := clock.Now().Add(groupWaitMax); t.servesSeveral() && sooner.Before(t.until) {
 		defer func(until time.Time) { t.until = until }(t.until)
 		t.until = sooner
 	}
@@ -173,8 +173,8 @@ func (t *transaction) Take(steps []txn.Step) []txn.StepResult {
 		answers[0].Outcome = replica.OutcomeRefused
 	}
 	isCommitted := steps[0].Kind == replica.StepCommit && answers[0].Err == nil && answers[0].Outcome == replica.OutcomeDone
-	if isCommitted && t.joint != nil {
-		t.joint.succeed()
+	if isCommitted && t.group != nil {
+		t.group.succeed()
 	}
 	return answers
 }
@@ -198,7 +198,7 @@ func (t *transaction) complete(s *txn.Step) keyset.Step {
 // takesJobs reports whether the transaction only takes jobs from queues. Its writes may then use
 // the disk space reserved for deletions, even if they grow a key.
 func (t *transaction) takesJobs() bool {
-	return t.joint == nil && keyset.OnlyTakeJobs(t.step.Commands)
+	return t.group == nil && keyset.OnlyTakeJobs(t.step.Commands)
 }
 
 // copyLocked copies the keys that the steps have just locked into t.copies. If that fails for

@@ -35,7 +35,7 @@ const (
 	// commitOverrun is how long a call waits beyond its deadline for a commit that has begun, because
 	// giving up would leave its outcome unknown. The sum with waitWithin is below 2.5 seconds.
 	commitOverrun = 400 * time.Millisecond
-	// overdueCheckEvery is how often a call in a joint transaction checks its owners, once its deadline is near.
+	// overdueCheckEvery is how often a call in a group commit checks its owners, once its deadline is near.
 	overdueCheckEvery = 50 * time.Millisecond
 )
 
@@ -141,7 +141,7 @@ func (p *activeCall) waitsUntil(status queue.Status) time.Time {
 		return p.store.extendedIfSlow(p.startBy())
 	case p.isGivenUp() || p.store.isOverdue(now, p.id.Key(), p.deadline):
 		return now
-	default: // a joint transaction runs, so wait as for a step of the call's own
+	default: // a group commit runs, so wait as for a step of the call's own
 		return now.Add(max(p.deadline.Sub(now)-liveness.AnswerWithin, overdueCheckEvery))
 	}
 }

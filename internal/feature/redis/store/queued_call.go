@@ -27,9 +27,9 @@ type queuedCall struct {
 	*activeCall
 	// token is a semaphore for all other fields.
 	token chan struct{}
-	// hasEnded keeps a joint transaction from using the call any further.
+	// hasEnded keeps a group commit from using the call any further.
 	hasEnded bool
-	// decided is set while a joint transaction commits the call's writes. decide closes it.
+	// decided is set while a group commit commits the call's writes. decide closes it.
 	decided chan struct{}
 	// result and err are what the call returns if it ends now.
 	result keyset.Result
@@ -71,14 +71,14 @@ func (p *activeCall) transactOn(keys []command.Key) (keyset.Result, error) {
 }
 
 // transactQueued waits for this member's earlier transactions on the given keys. The call then runs
-// alone, or in a joint transaction that it or another call leads.
+// alone, or in a group commit that it or another call leads.
 func (p *activeCall) transactQueued(keys []command.Key) (keyset.Result, error) {
 	arrived, queues := clock.Now(), &p.store.keyQueues
 	c := &queuedCall{activeCall: p, token: make(chan struct{}, 1), err: txn.ErrBusy}
 	own := &callPlace{Keys: keys, Shares: p.call.mayShareCommit(), Deadline: p.deadline, Item: c}
 	status := queues.Await(own, p.waitsUntil)
 	for status == queue.Leading && len(own.Batch()) > 1 {
-		alone, again := p.transactJointly(own.Batch())
+		alone, again := p.transactInGroup(own.Batch())
 		queues.End(own, alone, again)
 		status = queues.Await(own, p.waitsUntil)
 	}
@@ -86,7 +86,7 @@ func (p *activeCall) transactQueued(keys []command.Key) (keyset.Result, error) {
 		return c.end()
 	}
 	defer queues.End(own, nil, nil)
-	// If a joint transaction has put the call back into the queue, the call may get its keys after its
+	// If a group commit has put the call back into the queue, the call may get its keys after its
 	// time to wait has passed. It then fails without taking locks.
 	if p.isTooLate() || own.HasWaited() && clock.Now().After(p.waitsUntil(queue.Waiting)) {
 		return keyset.Result{}, txn.ErrBusy
@@ -94,7 +94,7 @@ func (p *activeCall) transactQueued(keys []command.Key) (keyset.Result, error) {
 	return p.transactAlone(keys, time.Since(arrived) >= contendedWaitMin)
 }
 
-// mayShareCommit reports whether the call may run in a joint transaction. It has to be a small call on
+// mayShareCommit reports whether the call may run in a group commit. It has to be a small call on
 // several keysets that neither selects, flushes nor lists a database. A call with IsAbandoned runs alone,
 // because it has to fail without effect if its client hangs up before the commit.
 func (c *Call) mayShareCommit() bool {

@@ -25,7 +25,7 @@ func (p *activeCall) fromSnapshot() (keyset.Result, error) {
 		return keyset.Result{}, err
 	}
 	if p.call.IsJoined { // a keyset that does not answer must leave time for the reads of the others
-		p.deadline = earlier(p.deadline, p.began.Add(jointWaitMax))
+		p.deadline = earlier(p.deadline, p.began.Add(groupWaitMax))
 	}
 	memory := newReservation(p.store.callsMemory)
 	keysets, err := p.snap(slices.Collect(maps.Keys(byKeyset(p.call.plan.keys))), world.Earliest, &memory)

@@ -37,8 +37,8 @@ var errTooManyNames = replica.Errorf(replica.KindInvalid,
 type transaction struct {
 	*activeCall
 	txnHost
-	// joint is nil unless the transaction executes other calls too.
-	joint *jointTransaction
+	// group is nil unless the transaction executes other calls too.
+	group *groupCommit
 	// heldAt is the gate at which a backup can pause the transaction, or nil.
 	heldAt *hold.Gate
 	// executedFor is the total time spent executing the commands, including reruns.
@@ -119,11 +119,11 @@ func (t *transaction) recordContention(first keyset.ID) {
 
 // servesSeveral reports whether the transaction executes several requests, each of which runs alone if
 // the transaction fails without effect.
-func (t *transaction) servesSeveral() bool { return t.joint != nil || t.call.IsJoined }
+func (t *transaction) servesSeveral() bool { return t.group != nil || t.call.IsJoined }
 
 // Pause implements txn.Host. It also records that the transaction met contention.
 func (t *transaction) Pause(d time.Duration) bool {
-	if isLocking := t.writes == nil; isLocking && t.joint == nil && t.call.GivesWay {
+	if isLocking := t.writes == nil; isLocking && t.group == nil && t.call.GivesWay {
 		return false
 	}
 	t.hasWaited = true
@@ -208,7 +208,7 @@ func (t *transaction) execute() (callOutput, error) {
 	// error, rather than with a misleading error about unavailable owners.
 	timeLeft := t.callTime() + timeFor(len(t.isLocked)) - t.call.Delayed - t.executedFor
 	if t.call.IsJoined {
-		timeLeft = min(timeLeft, jointPassFor-t.executedFor)
+		timeLeft = min(timeLeft, groupPassFor-t.executedFor)
 	}
 	t.draft.IsTimeUp = timeLimit(min(callWithin, timeLeft))
 	defer func(began time.Time) {

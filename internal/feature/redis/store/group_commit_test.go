@@ -112,7 +112,7 @@ func TestWaitingCallsCommitTogether(t *testing.T) {
 	})
 }
 
-func TestAJointTransactionLocksTheKeysThatScriptsReach(t *testing.T) {
+func TestAGroupCommitLocksTheKeysThatScriptsReach(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.expect("rpush a j1 j2; mset j1 first j2 second", "2 OK")
 		const takeJob = "eval return(redis.call('getdel',redis.call('lpop',KEYS[1]))) 2 a b"
@@ -123,7 +123,7 @@ func TestAJointTransactionLocksTheKeysThatScriptsReach(t *testing.T) {
 	})
 }
 
-func TestEachCallOfAJointTransactionHasItsOwnGrantsAndMessages(t *testing.T) {
+func TestEachCallOfAGroupCommitHasItsOwnGrantsAndMessages(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		const script = "eval redis.call('publish','news',ARGV[1])return(redis.call('incr',KEYS[1])) 2 a b "
 		clients := []*requester{c.client(script + "x"), c.client(script + "y"), c.client(countBoth + "; publish news z")}
@@ -136,7 +136,7 @@ func TestEachCallOfAJointTransactionHasItsOwnGrantsAndMessages(t *testing.T) {
 	})
 }
 
-func TestAWatchSeesTheEarlierCallsOfItsJointTransaction(t *testing.T) {
+func TestAWatchSeesTheEarlierCallsOfItsGroupCommit(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		watch, watcher := callOf("watch a"), c.client("mset a 0 b 0")
 		c.carryOut(gateway, watch)
@@ -211,7 +211,7 @@ func TestALockedKeyFailsOnlyTheCallThatNeedsIt(t *testing.T) {
 		clients := []*requester{c.client(countBoth), c.client("incr a; incr z")}
 		c.queueUp(clients...)()
 		c.expectReplies(clients, 0, "1 1", "failed: other requests have held")
-		c.equal("the delay of the first", clients[0].took.Round(time.Second/2), jointWaitMax)
+		c.equal("the delay of the first", clients[0].took.Round(time.Second/2), groupWaitMax)
 	})
 }
 
@@ -236,7 +236,7 @@ func TestAClientThatHasLeftFailsNoOtherCall(t *testing.T) {
 	})
 }
 
-func TestEachCallOfAJointTransactionEndsAtItsOwnDeadline(t *testing.T) {
+func TestEachCallOfAGroupCommitEndsAtItsOwnDeadline(t *testing.T) {
 	const timeLeft = 600 * time.Millisecond
 	for _, delay := range []struct {
 		begin        func(*cluster)
@@ -261,7 +261,7 @@ func TestEachCallOfAJointTransactionEndsAtItsOwnDeadline(t *testing.T) {
 }
 
 // A stored result answers the step whose answer was lost. Without one, the outcome is unknown for all calls.
-func TestAJointTransactionTakesEffectOnceWhateverGetsLost(t *testing.T) {
+func TestAGroupCommitTakesEffectOnceWhateverGetsLost(t *testing.T) {
 	outcomes := make(map[string]bool)
 	for lost := range int64(12) {
 		inCluster(t, func(c *cluster) {
@@ -303,7 +303,7 @@ func TestAKeysetThatCantFinishFailsNoCall(t *testing.T) {
 	})
 }
 
-func TestABackupHoldsAJointTransaction(t *testing.T) {
+func TestABackupHoldsAGroupCommit(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		gate := new(hold.Gate)
 		clients := []*requester{c.client("mget a b; publish news x"), c.client(countBoth)}
@@ -337,7 +337,7 @@ func TestALockedKeyFailsNoEarlierCallInASlowCluster(t *testing.T) {
 		clients := []*requester{c.client(countBoth), c.client("incr a; incr z")}
 		c.queueUp(clients...)()
 		c.expectReplies(clients, 0, "1 1", "failed")
-		c.equal("the delay of the first", clients[0].took.Round(time.Second/2), jointWaitMax)
+		c.equal("the delay of the first", clients[0].took.Round(time.Second/2), groupWaitMax)
 	})
 }
 
@@ -363,7 +363,7 @@ func TestAJoinedPipelineWaitsOnlyBrieflyForALockedKey(t *testing.T) {
 		clients := []*requester{pipeline}
 		c.queueUp(clients...)()
 		c.expectReplies(clients, 0, "failed")
-		c.equal("its time", pipeline.took.Round(time.Second/2), jointWaitMax)
+		c.equal("its time", pipeline.took.Round(time.Second/2), groupWaitMax)
 	})
 }
 
@@ -380,10 +380,10 @@ func TestACallThatGivesWayWaitsForNoTransaction(t *testing.T) {
 		c.holdLock("z", time.Minute)
 		clients := []*requester{c.clientThatGivesWay(countBoth), c.clientThatGivesWay("incr b; incr z")}
 		run := c.queueUp(clients...)
-		time.Sleep(jointWaitMax)
+		time.Sleep(groupWaitMax)
 		run()
 		c.expectReplies(clients, 0, "aborted", "aborted")
-		c.equal("its time", max(clients[0].took, clients[1].took) < jointWaitMax/10, true)
+		c.equal("its time", max(clients[0].took, clients[1].took) < groupWaitMax/10, true)
 		c.expect("mget a b", "0 0")
 	})
 }
@@ -411,7 +411,7 @@ func TestReadsThatGiveWayTakeNoLocks(t *testing.T) {
 	})
 }
 
-// The calls reach their deadlines at every point of a joint transaction, and of what follows if it fails.
+// The calls reach their deadlines at every point of a group commit, and of what follows if it fails.
 func TestNoOutcomeIsUnknownWhileAllMembersAnswer(t *testing.T) {
 	const writeTakes = 40 * time.Millisecond
 	for lockedFor := time.Duration(0); lockedFor < 1400*time.Millisecond; lockedFor += writeTakes / 2 {

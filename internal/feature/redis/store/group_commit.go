@@ -15,18 +15,18 @@ import (
 	"github.com/ringd/ringd/replica/txn"
 )
 
-// These limits bound what one call can cost the others of its joint transaction. A call that exceeds
+// These limits bound what one call can cost the others of its group commit. A call that exceeds
 // one does not fail, but runs alone.
 const (
-	// jointWaitMax is how long a joint transaction waits for locks, pages or staged writes. The key may be
+	// groupWaitMax is how long a group commit waits for locks, pages or staged writes. The key may be
 	// one that most of its calls don't need.
-	jointWaitMax = time.Second
-	// jointPassFor is how long a pass goes on to further calls. Each of them has tryFor.
-	jointPassFor = 2 * tryFor
-	// jointPassesMax bounds the passes, each of which locks the keys that the one before has missed.
-	jointPassesMax = 8
-	// jointMissesMax is how many accesses to unlocked keys one call may make in a pass.
-	jointMissesMax = 10 * queue.BatchKeysMax
+	groupWaitMax = time.Second
+	// groupPassFor is how long a pass goes on to further calls. Each of them has tryFor.
+	groupPassFor = 2 * tryFor
+	// groupPassesMax bounds the passes, each of which locks the keys that the one before has missed.
+	groupPassesMax = 8
+	// groupMissesMax is how many accesses to unlocked keys one call may make in a pass.
+	groupMissesMax = 10 * queue.BatchKeysMax
 )
 
 var (
@@ -35,7 +35,7 @@ var (
 		"committing the transaction: its keys' owners have not answered in time"), true)
 )
 
-// A jointTransaction executes a batch of calls that have waited for the same keys, and commits them
+// A groupCommit executes a batch of calls that have waited for the same keys, and commits them
 // together. It locks the keys of all, and executes the calls in passes, until a pass misses no lock.
 //
 // Each call has its own grants, watches, quota check and messages. The transaction never decides that a
@@ -44,30 +44,30 @@ var (
 //
 // The transaction has the deadline of its leader, which is the latest. Any other call ends at its own,
 // or up to commitOverrun later if it has been executed.
-type jointTransaction struct {
+type groupCommit struct {
 	*transaction
 	// parts holds the calls that still take part.
-	parts []*jointPart
+	parts []*groupPart
 	// alone and again hold the calls that go back into the queue. See queue.Queue.End.
 	alone, again []*callPlace
 }
 
-// A jointPart is one call of a jointTransaction, with what it has produced in the last pass.
-type jointPart struct {
+// A groupPart is one call of a groupCommit, with what it has produced in the last pass.
+type groupPart struct {
 	*callPlace
 	callOutput
 }
 
-// transactJointly leads a batch. It returns the calls that have no answer yet.
-func (p *activeCall) transactJointly(batch []*callPlace) (alone, again []*callPlace) {
-	t := &jointTransaction{transaction: p.newTransaction()}
-	t.joint = t
+// transactInGroup leads a batch. It returns the calls that have no answer yet.
+func (p *activeCall) transactInGroup(batch []*callPlace) (alone, again []*callPlace) {
+	t := &groupCommit{transaction: p.newTransaction()}
+	t.group = t
 	t.hasWaited = true
 	var keys []command.Key
 	for _, one := range batch {
 		if c := one.Item; c.claim() {
 			if !c.isTooLate() {
-				t.parts = append(t.parts, &jointPart{callPlace: one})
+				t.parts = append(t.parts, &groupPart{callPlace: one})
 				t.heldAt = cmp.Or(t.heldAt, c.gate())
 				keys = append(keys, one.Keys...)
 			}
@@ -80,7 +80,7 @@ func (p *activeCall) transactJointly(batch []*callPlace) (alone, again []*callPl
 	return t.alone, t.again
 }
 
-func (t *jointTransaction) try(keys []command.Key) error {
+func (t *groupCommit) try(keys []command.Key) error {
 	for pass := 1; len(t.parts) > 0; pass++ {
 		if err := t.lock(keys); err != nil {
 			return err
@@ -88,7 +88,7 @@ func (t *jointTransaction) try(keys []command.Key) error {
 		if err := t.resetDraft(); err != nil {
 			return err
 		}
-		t.executeAll(pass < jointPassesMax)
+		t.executeAll(pass < groupPassesMax)
 		keys = t.missed
 		if len(keys) == 0 && len(t.parts) > 0 {
 			return t.commitAll()
@@ -100,7 +100,7 @@ func (t *jointTransaction) try(keys []command.Key) error {
 
 // commitAll commits the calls of the last pass. If another request aborts the attempt, they are without
 // effect again, also while the next attempt waits for its locks.
-func (t *jointTransaction) commitAll() error {
+func (t *groupCommit) commitAll() error {
 	err := t.commit()
 	if !errors.Is(err, txn.ErrAborted) {
 		return err
@@ -116,10 +116,10 @@ func (t *jointTransaction) commitAll() error {
 
 // executeAll makes one pass, and removes the calls that take no further part. mayMiss says whether
 // another pass may follow.
-func (t *jointTransaction) executeAll(mayMiss bool) {
-	t.usePagesUntil(clock.Now().Add(jointWaitMax), &t.memory)
-	isTimeUp, replyBytesLeft := timeLimit(jointPassFor), keyset.CallBytesMax
-	claimed := slices.DeleteFunc(t.parts, func(p *jointPart) bool { return !p.Item.claim() })
+func (t *groupCommit) executeAll(mayMiss bool) {
+	t.usePagesUntil(clock.Now().Add(groupWaitMax), &t.memory)
+	isTimeUp, replyBytesLeft := timeLimit(groupPassFor), keyset.CallBytesMax
+	claimed := slices.DeleteFunc(t.parts, func(p *groupPart) bool { return !p.Item.claim() })
 	t.parts = nil
 	for i, p := range claimed {
 		switch {
@@ -145,7 +145,7 @@ func (t *jointTransaction) executeAll(mayMiss bool) {
 
 // executeOne adds the changes of a call to the draft, and the keys that it lacks to t.missed. If the
 // call has to run alone, it adds nothing and reports false.
-func (t *jointTransaction) executeOne(p *jointPart, replyBytesMax int, mayMiss bool) (takesPart bool) {
+func (t *groupCommit) executeOne(p *groupPart, replyBytesMax int, mayMiss bool) (takesPart bool) {
 	missedBefore := len(t.missed)
 	draft := t.draft.Nested()
 	draft.IsTimeUp = timeLimit(tryFor)
@@ -165,7 +165,7 @@ func (t *jointTransaction) executeOne(p *jointPart, replyBytesMax int, mayMiss b
 		err = draft.CheckQuotas(t.member.CheckQuota)
 	}
 	misses := len(t.missed) - missedBefore
-	if err != nil || t.copiesMuch(draft) || misses > jointMissesMax || (misses > 0 && !mayMiss) {
+	if err != nil || t.copiesMuch(draft) || misses > groupMissesMax || (misses > 0 && !mayMiss) {
 		draft.Undo()
 		t.missed = t.missed[:missedBefore]
 		return false
@@ -175,7 +175,7 @@ func (t *jointTransaction) executeOne(p *jointPart, replyBytesMax int, mayMiss b
 }
 
 // copiesMuch reports whether the draft moves a large value to another keyset, which can take minutes.
-func (t *jointTransaction) copiesMuch(draft *keyset.Draft) bool {
+func (t *groupCommit) copiesMuch(draft *keyset.Draft) bool {
 	copied := 0
 	for id, writes := range draft.Writes() {
 		if g := t.copies[id]; g != nil {
@@ -187,7 +187,7 @@ func (t *jointTransaction) copiesMuch(draft *keyset.Draft) bool {
 
 // succeed gives each call its result, as soon as the commit is decided. So a call whose deadline comes
 // while a keyset can't finish still succeeds.
-func (t *jointTransaction) succeed() {
+func (t *groupCommit) succeed() {
 	if len(t.parts) > 1 {
 		t.counters.SharedCommits.Add(int64(len(t.parts)))
 	}
@@ -202,7 +202,7 @@ func (t *jointTransaction) succeed() {
 }
 
 // fail has each call run alone, unless the transaction may have committed.
-func (t *jointTransaction) fail(err error) {
+func (t *groupCommit) fail(err error) {
 	for _, p := range t.parts {
 		c := p.Item
 		if !c.claim() {
