@@ -32,6 +32,7 @@ func newRedisStore(m *Member) *redisStore {
 	return &redisStore{sharedState: &m.sharedState, store: store.New(redisAdapter{m}, store.Counters{
 		Writes: &set.RedisWrites.Int64, Repeats: &set.RedisRepeats.Int64, Transactions: &set.RedisTransactions.Int64,
 		Waits: &set.RedisWaits.Int64, Settled: &set.RedisSettled.Int64, SharedCommits: &set.RedisSharedCommits.Int64,
+		Joint: &set.JointTransactions.Int64,
 	}, m.limits)}
 }
 
@@ -115,6 +116,14 @@ func (h redisAdapter) BeginPeek(k replica.Key, deadline time.Time, done func(cau
 
 func (h redisAdapter) BeginLead(w replica.Write, deadline time.Time, done func(quorum.Result, error)) {
 	h.coord.BeginLead(h.ctx, w, deadline, done)
+}
+
+func (h redisAdapter) JointCoordinator(keys []replica.Key) (ring.MemberID, bool) {
+	return h.coord.JointCoordinator(keys)
+}
+
+func (h redisAdapter) WriteJointly(t *replica.Transact, deadline time.Time) (*replica.TransactAnswer, error) {
+	return h.coord.WriteJointly(h.ctx, t, deadline)
 }
 
 func (h redisAdapter) WriteUncounted(ctx context.Context, w replica.Write) (quorum.Result, error) {

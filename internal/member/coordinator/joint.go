@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 // allowJointsWithin bounds one attempt to allow joint writes in the cluster state, and allowJointsEvery is
@@ -53,6 +54,53 @@ func (c *Coordinator) jointView(deadline time.Time) quorum.JointView {
 	return quorum.JointView{Self: c.self, Latest: c.latest, Peers: c, Deadline: deadline}
 }
 
+func (c *Coordinator) askForJoints() {
+	select {
+	case c.wantsJoints <- struct{}{}:
+	default:
+	}
+}
+
+// JointCoordinator returns the member that can commit a joint write of the keys now, if there is one. If
+// only the cluster state is in the way, it has that changed in the background.
+func (c *Coordinator) JointCoordinator(keys []replica.Key) (_ ring.MemberID, ok bool) {
+	v := c.jointView(time.Time{})
+	plan, ok := v.Plan(clock.Now(), keys)
+	if ok && !plan.IsAllowed {
+		c.askForJoints()
+	}
+	return plan.Owners.Coordinator(), ok && plan.IsAllowed
+}
+
+// WriteJointly tries t in one joint write, and never takes locks. t must have one condition on each of its
+// keys. The answer is nil if t was left out, or if this member is not its coordinator. An error means that
+// the outcome is unknown.
+//
+// The joint write begins before the deadline or never. So it joins no wave, which has the latest of many.
+func (c *Coordinator) WriteJointly(
+	ctx context.Context, t *replica.Transact, deadline time.Time,
+) (*replica.TransactAnswer, error) {
+	keys := make([]replica.Key, len(t.Conditions))
+	for i := range keys {
+		keys[i] = t.Conditions[i].Key
+	}
+	v := c.jointView(deadline)
+	plan, ok := v.Plan(clock.Now(), keys)
+	if !ok || !plan.IsAllowed || plan.Owners.Coordinator() != c.self {
+		return nil, nil
+	}
+	m, cancel := c.strictMember(ctx, deadline, 0)
+	defer cancel()
+	m.primary = keys[0]
+	switch result := m.CommitJointly(plan, []replica.JointTransaction{{Transact: t, Primary: m.primary}}, false); {
+	case result.Err != nil:
+		return nil, result.Err
+	case len(result.Transactions) > 0:
+		return result.Transactions[0], nil
+	}
+	return nil, nil
+}
+
 // stoppableOp is an op without an end of its own, which ends when the member has stopped.
 type stoppableOp struct {
 	quorum.Op
@@ -82,12 +130,7 @@ func (m *transactionHost) Run(op quorum.Op) quorum.Result {
 	return result
 }
 
-func (m *transactionHost) AllowJointWrites() {
-	select {
-	case m.c.wantsJoints <- struct{}{}:
-	default:
-	}
-}
+func (m *transactionHost) AllowJointWrites() { m.c.askForJoints() }
 
 func (m *transactionHost) CountJoint(transactions int) {
 	m.c.metrics.JointTransactions.Add(int64(transactions))

@@ -8,7 +8,7 @@ func redisStoreFamilies() []*Family {
 		counted("redis_repeats_total", "Batches of commands that this member has retried, because an owner was silent or had failed.",
 			func(s *Set) *Counter { return &s.RedisRepeats }),
 		counted("redis_transactions_total",
-			"Transactions that this member has committed with locks. Keys with a common `{tag}` need none.",
+			"Transactions that this member has committed with locks. Keys with a common `{tag}` need none, and `ringd_transaction_joint_total` counts the others without.",
 			func(s *Set) *Counter { return &s.RedisTransactions }),
 		counted("redis_shared_commits_total",
 			"Commands, scripts and `MULTI`s that this member has committed in one transaction with those of other clients, because they waited for the same keys.",

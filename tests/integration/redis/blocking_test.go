@@ -110,8 +110,13 @@ func (c cluster) popBehindALock(t testing.TB, isDropped func(*redistest.Conn) bo
 		defer popper.Close()
 		other.Do("DEL locked")
 		other.Talk("RPUSH locked job => 1")
-		holder.Send(redistest.Command("EVAL", "while true do end", "2", "locked", "further"))
-		other.Do("MSET delay 1 more 1") // it takes longer than the script's locks, as a rule
+		// A transaction that publishes takes its locks at once, without trying a joint write.
+		holder.Talk(`MULTI => OK
+			PUBLISH nobody x => QUEUED
+			EVAL "while true do end" 2 locked further => QUEUED`)
+		other.Talk("MULTI => OK \n PUBLISH nobody x => QUEUED \n MSET delay 1 more 1 => QUEUED")
+		holder.Send("EXEC")
+		other.Do("EXEC") // it takes longer than the script's locks, as a rule
 		popper.Send("BLPOP locked 0")
 		return isDropped(popper)
 	})

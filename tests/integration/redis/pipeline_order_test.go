@@ -135,8 +135,9 @@ func TestNoWriteOfAPipelineFollowsAnUnknownOutcome(t *testing.T) {
 		})
 	}
 
-	// Each line has 32 bytes, so the port's buffer ends between two commands several times.
-	lines := []string{"SET before 1", "SET unanswered 1", "SET later 1", "PUBLISH news later", "BLMOVE from later LEFT LEFT 1", "WATCH later"}
+	// Each line has 32 bytes, so the port's buffer ends between two commands several times. The GETs keep
+	// the other writes out of the call that has no answer.
+	lines := []string{"SET before 1", "GET first", "SET unanswered 1", "GET first", "SET later 1", "PUBLISH news later", "BLMOVE from later LEFT LEFT 1", "WATCH later"}
 	lines = append(lines, slices.Repeat([]string{"SET later 1"}, 500)...)
 	for i := range lines {
 		lines[i] = fmt.Sprintf("%-30s", lines[i])
@@ -144,8 +145,9 @@ func TestNoWriteOfAPipelineFollowsAnUnknownOutcome(t *testing.T) {
 	conn := redistest.Dial(t, gateway.Endpoints().Redis)
 	conn.Send(lines...)
 	conn.Expect("OK")
+	conn.Expect("1")
 	conn.Expect("-UNKNOWN ...")
-	for range lines[2:] {
+	for range lines[3:] {
 		conn.Expect("-UNAVAILABLE the command was not applied, because an earlier one of its pipeline ...")
 	}
 	conn.Talk("MGET before later => [1 nil]")

@@ -1,6 +1,7 @@
 package keyset
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/replica"
@@ -46,7 +47,16 @@ type Batch struct {
 	Keyset ID
 	// IsRepeated is set if another attempt of this batch may have taken effect, or may still do so.
 	IsRepeated bool
-	Steps      []Step
+	// IsJoint is set if the batch goes to the coordinator of the keyset's joint writes, so that its commands
+	// may use other keysets too. Such an attempt is never repeated. Without steps, it asks the coordinator to
+	// leave the keyset to its runner. The field must not be set until the cluster state allows joint writes.
+	IsJoint bool
+	Steps   []Step
+}
+
+// Returned returns the answer that leaves all steps to the sender.
+func (b *Batch) Returned() BatchResult {
+	return BatchResult{Results: slices.Repeat([]Result{{Outcome: Returned}}, len(b.Steps))}
 }
 
 // A StoredResult records the results of an executed batch, so that a retry returns them instead of

@@ -35,7 +35,7 @@ func fromHex(t testing.TB, digits string) []byte {
 func TestGoldenBytes(t *testing.T) {
 	key, other := command.Key{DB: 1, Name: "k"}, ID{2, "o"}.Key()
 	first, second := replica.Transaction{ID: 0xa}, replica.Transaction{ID: 0xb, Began: 99, Lease: time.Second, Primary: other}
-	batch := Batch{BatchID{0xc, 2, 98}, Of(key), true, []Step{
+	batch := Batch{BatchID{0xc, 2, 98}, Of(key), true, false, []Step{
 		{Commands: [][]string{{"set", "k", "v", "px", "5"}}},
 		{Kind: StepLock, Transaction: first},
 		{Kind: StepCommit, Transaction: first, Others: []replica.Lock{{Key: other}}},
@@ -55,6 +55,20 @@ func TestGoldenBytes(t *testing.T) {
 		if again := encodeAgain(encoded); !bytes.Equal(again, encoded) {
 			t.Errorf("%x is read as %x", encoded, again)
 		}
+	}
+}
+
+func TestGoldenBytesOfAJointBatch(t *testing.T) {
+	const golden = "02016f000000000000000c026202010001010364656600"
+	batch := Batch{BatchID: BatchID{0xc, 2, 98}, Keyset: ID{2, "o"}, IsJoint: true, Steps: []Step{{Commands: [][]string{{"def"}}}}}
+	for _, encoded := range [][]byte{batch.Encode(), encodeAgain(batch.Encode())} {
+		if got := hex.EncodeToString(encoded); got != golden {
+			t.Errorf("got %s, want %s", got, golden)
+		}
+	}
+	batch.Steps[0].Kind = StepLock
+	if _, err := DecodeBatch(batch.Encode()); err == nil {
+		t.Error("a step of a transaction with locks is accepted")
 	}
 }
 

@@ -1,6 +1,7 @@
 package keyset
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/internal/feature/redis/command"
@@ -18,13 +19,31 @@ func (b *Batch) Encode() []byte {
 		size += b.Steps[i].Size()
 	}
 	buf := appendBatchID(appendID(make([]byte, 0, size), b.Keyset), b.BatchID)
-	return appendList(appendFlag(buf, b.IsRepeated), b.Steps, appendStep)
+	attempt := firstAttempt
+	if b.IsJoint {
+		attempt = jointAttempt
+	} else if b.IsRepeated {
+		attempt = repeatedAttempt
+	}
+	return appendList(appendNumber(buf, attempt), b.Steps, appendStep)
 }
+
+// These numbers encode Batch.IsRepeated and Batch.IsJoint.
+const (
+	firstAttempt = iota
+	repeatedAttempt
+	jointAttempt
+)
 
 // DecodeBatch is the reverse of Batch.Encode. The result aliases the input bytes.
 func DecodeBatch(encoded []byte) (Batch, error) {
 	d := &decoder{rest: encoded}
-	b := Batch{Keyset: d.id(), BatchID: d.batchID(), IsRepeated: d.flag(), Steps: readList(d, (*decoder).step)}
+	b := Batch{Keyset: d.id(), BatchID: d.batchID()}
+	attempt := d.below(jointAttempt + 1)
+	b.IsRepeated = attempt == repeatedAttempt
+	b.IsJoint = attempt == jointAttempt
+	b.Steps = readList(d, (*decoder).step)
+	d.expect(!b.IsJoint || !slices.ContainsFunc(b.Steps, func(s Step) bool { return s.Kind != StepRun }))
 	return b, d.end()
 }
 

@@ -34,6 +34,9 @@ type Call struct {
 	// GivesWay is set if the requests are joined only to save time. The call is then aborted where it would
 	// have to wait for other transactions, or to take locks for reads.
 	GivesWay bool
+	// TakesNoLocks is set with GivesWay if the requests are too few to gain from a locking transaction. The
+	// call is then aborted unless a joint write commits it.
+	TakesNoLocks bool
 	// Hold, if not nil, lets a backup pause new transactions. A call that turns out to write keys with
 	// different hash tags waits at this gate for at most HeldFor.
 	Hold    *hold.Gate

@@ -38,6 +38,8 @@ type cluster struct {
 	hints   atomic.Int64 // of contention
 	// sharedCommits counts the calls that have committed with others.
 	sharedCommits atomic.Int64
+	// jointCalls counts the calls that joint writes have committed.
+	jointCalls atomic.Int64
 	// commandTakes is how long each command of a transaction takes.
 	commandTakes time.Duration
 	// clocks has what each member knows of the time of day. Set it before the first call.
@@ -101,7 +103,7 @@ func inCluster(t *testing.T, test func(*cluster)) {
 		c.agreed.Store(&state.State{Ring: r, Settings: state.DefaultSettings(), BucketTypes: types})
 		for i := range c.members {
 			m, unread := &member{cluster: c, index: i}, new(atomic.Int64)
-			m.store, c.members[i] = New(m, Counters{&c.writes, &c.repeats, unread, &c.sharedCommits, unread, unread}, memory.Unpooled(keyset.CallBytesMax)), m
+			m.store, c.members[i] = New(m, Counters{&c.writes, &c.repeats, unread, &c.sharedCommits, unread, unread, &c.jointCalls}, memory.Unpooled(keyset.CallBytesMax)), m
 		}
 		defer c.close()
 		test(c)
@@ -327,9 +329,9 @@ func (m *member) Read(g replica.Get) (quorum.Result, error) {
 	return quorum.Result{Object: m.objectLocked(g.Key)}, err
 }
 
-// Peek is right only at the first owner.
+// Peek is right only at the first owner, and at the coordinator of joint writes.
 func (m *member) Peek(k replica.Key, _ time.Time) (causal.Object, error) {
-	if m.index > 0 {
+	if m.index > 0 && (m.index != coordinator || !m.State().HasJointWrites) {
 		return causal.Object{}, nil
 	}
 	m.mu.Lock()
@@ -357,12 +359,16 @@ func (m *member) Write(_ context.Context, w replica.Write) (quorum.Result, error
 	if (w.IfAbsent || w.IfMatch) && storedIn(m.objectLocked(w.Key)).version() != register.Version(w.Context) {
 		return quorum.Result{}, replica.Errorf(replica.KindPrecondition, "changed")
 	}
-	m.mu.version++
-	written := register.Context(m.mu.version, owners)
-	m.mu.keys[w.Key] = causal.Object{Context: written.Seen, Siblings: []causal.Sibling{{
-		Value: w.Value, ContentType: w.ContentType, Meta: w.Meta, Expiry: w.Expiry, Tombstone: w.Delete, State: &causal.State{Version: m.mu.version},
+	return quorum.Result{Context: m.storeLocked(w)}, nil
+}
+
+func (c *cluster) storeLocked(w replica.Write) causal.Context {
+	c.mu.version++
+	written := register.Context(c.mu.version, owners)
+	c.mu.keys[w.Key] = causal.Object{Context: written.Seen, Siblings: []causal.Sibling{{
+		Value: w.Value, ContentType: w.ContentType, Meta: w.Meta, Expiry: w.Expiry, Tombstone: w.Delete, State: &causal.State{Version: c.mu.version},
 	}}}
-	return quorum.Result{Context: written}, nil
+	return written
 }
 
 func (m *member) WriteUncounted(ctx context.Context, w replica.Write) (quorum.Result, error) {

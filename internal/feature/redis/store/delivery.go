@@ -71,7 +71,14 @@ func (s *batchSender) deliver(pending []*pendingStep) {
 	for i, e := range pending {
 		d.batch.Steps[i] = e.step
 	}
-	d.wait(d.askNext())
+	if !s.isJoint {
+		d.wait(d.askNext())
+		return
+	}
+	d.batch.Sender++ // a sender has one batch of a keyset in flight, and the member may have an ordinary one too
+	d.batch.IsJoint = true
+	d.wait(d.ask(pending[0].coordinator))
+	d.batch.IsJoint = false
 }
 
 // wait schedules afterSilence, which runs unless an attempt ends within the timeout.
@@ -139,6 +146,10 @@ func (d *batchDelivery) askNext() time.Duration {
 	if !ok {
 		return d.endPass()
 	}
+	return d.ask(owner)
+}
+
+func (d *batchDelivery) ask(owner ring.MemberID) time.Duration {
 	d.asked = append(d.asked, owner)
 	d.awaited = append(d.awaited, owner)
 	d.batch.IsRepeated = d.attempts.Begin()
@@ -212,15 +223,19 @@ func (d *batchDelivery) keepsWaiting() bool {
 
 // send sends the batch to the given owner, and passes the result to afterAttempt on the event loop.
 func (d *batchDelivery) send(to ring.MemberID) {
-	s, b := d.Store, &d.batch
-	done := func(answer keyset.BatchResult, err error) {
+	d.sendBatch(to, &d.batch, func(answer keyset.BatchResult, err error) {
 		if err == nil {
-			s.silent.remove(to)
+			d.silent.remove(to)
 		}
 		d.loop.do(func() { d.afterAttempt(attemptResult{to, answer, err}) })
-	}
+	})
+}
+
+// sendBatch has an owner, which may be this member, execute a copy of b. It does not block, and neither
+// must done.
+func (s *Store) sendBatch(to ring.MemberID, b *keyset.Batch, done func(keyset.BatchResult, error)) {
 	if to == s.member.ID() {
-		s.incoming.add(b.Keyset, &incomingBatch{batch: *b, done: done})
+		s.run(&incomingBatch{batch: *b, done: done})
 		return
 	}
 	steps := len(b.Steps)

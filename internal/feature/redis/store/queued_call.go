@@ -15,7 +15,7 @@ import (
 // within keyset.CallBytesMax.
 const sharingBytesMax = keyset.CallBytesMax / queue.BatchRequestsMax
 
-// givingWayMax is how many transactions with Call.GivesWay run at a member at once. Many connections share
+// givingWayMax is how many locking transactions with Call.GivesWay run at a member at once. Many connections share
 // their syncs even if each sends one write at a time, so further transactions would only cost more.
 const givingWayMax = 4
 
@@ -36,32 +36,38 @@ type queuedCall struct {
 	err    error
 }
 
-// transact executes the call in a locking transaction, which works for all commands.
-func (p *activeCall) transact() (keyset.Result, error) {
-	if p.call.GivesWay {
-		return p.transactIfFree()
+// transact executes the call in a joint write or a locking transaction. It works for all commands.
+func (p *activeCall) transact() (keyset.Result, error) { return p.transactOn(p.call.plan.keys) }
+
+// transactOn is like transact, but a locking transaction begins with the given keys.
+func (p *activeCall) transactOn(keys []command.Key) (keyset.Result, error) {
+	if result, err := p.tryJointWrite(); err != nil || isFinal(result) {
+		return result, err
 	}
-	return p.transactOn(p.call.plan.keys)
+	if p.call.GivesWay {
+		return p.transactIfFree(keys)
+	}
+	return p.transactWithLocks(keys)
 }
 
-// transactIfFree is transact for a call that gives way. If such calls queued for a hot key, it would be
-// locked all the time, and single commands would starve.
-func (p *activeCall) transactIfFree() (keyset.Result, error) {
-	s, keys := p.store, p.call.plan.keys
+// transactIfFree is transactWithLocks for a call that gives way. If such calls queued for a hot key, it would
+// be locked all the time, and single commands would starve.
+func (p *activeCall) transactIfFree(keys []command.Key) (keyset.Result, error) {
+	s := p.store
 	running := s.givingWay.Add(1)
 	defer s.givingWay.Add(-1)
-	if !p.call.MayWrite() || running > givingWayMax || s.keyQueues.InUse(keys) > 0 {
+	if !p.call.MayWrite() || p.call.TakesNoLocks || running > givingWayMax || s.keyQueues.InUse(keys) > 0 {
 		return keyset.Result{Outcome: keyset.Aborted}, nil
 	}
-	result, err := p.transactOn(keys)
+	result, err := p.transactWithLocks(keys)
 	if errors.Is(err, txn.ErrBusy) && !txn.MayBeApplied(err) {
 		return keyset.Result{Outcome: keyset.Aborted}, nil
 	}
 	return result, err
 }
 
-// transactOn is like transact, but begins by locking the given keys.
-func (p *activeCall) transactOn(keys []command.Key) (keyset.Result, error) {
+// transactWithLocks executes the call in a transaction that begins by locking the given keys.
+func (p *activeCall) transactWithLocks(keys []command.Key) (keyset.Result, error) {
 	result, err := p.transactQueued(keys)
 	if !errors.Is(err, errHeld) {
 		return result, err

@@ -53,7 +53,7 @@ func (s *Store) Receive(m replica.RedisBatch, reply func(replica.RedisAnswer, er
 		a.done(keyset.BatchResult{}, err)
 		return
 	}
-	s.incoming.add(a.batch.Keyset, a)
+	s.run(a)
 }
 
 // A keysetRunner executes the batches queued for one Redis keyset, until the queue is empty.
@@ -91,6 +91,8 @@ type keysetRunner struct {
 	diskFull error
 	// before is the keyset's version before the latest execution of batches.
 	before causal.Ballot
+	// lostWrites counts the writes of the current batches whose condition has failed.
+	lostWrites int
 }
 
 func startRunner(l queueConsumer[*incomingBatch]) {
@@ -120,6 +122,7 @@ func (r *keysetRunner) next() {
 	r.deadline = clock.Now().Add(keyset.WriteWithin)
 	r.isConfirmed = false
 	r.diskFull = nil
+	r.lostWrites = 0
 	switch {
 	case r.hasGuess:
 		r.beginRound()
@@ -151,21 +154,20 @@ func (r *keysetRunner) guess() {
 				return
 			}
 			r.peekTimer.stop()
-			if !own.LiveAt(r.member.TimeOfDay().Earliest.UnixMilli()) {
-				own = causal.Object{}
-			}
-			r.adopt(storedIn(own), err)
+			r.adopt(r.storedIfLive(own), err)
 		})
 	})
 }
 
+// heldCopies is how often a keyset is in memory while commands change it: as read, decoded, and encoded again.
+const heldCopies = 3
+
 // adopt executes the batches on s, a freshly read copy of the keyset. If the read failed with err,
 // it fails the batches instead.
 func (r *keysetRunner) adopt(s storedValue, err error) {
-	const copies = 3 // the keyset is held as read, decoded, and re-encoded for writing
 	r.memory.Release()
 	if err == nil {
-		err = r.memory.grow(copies * len(s.value))
+		err = r.memory.grow(heldCopies * len(s.value))
 	}
 	if err != nil {
 		r.end(err)
@@ -315,6 +317,10 @@ func (r *keysetRunner) afterWrite(written quorum.Result, err error) {
 		r.end(nil)
 	case replica.KindOf(err) == replica.KindPrecondition && !txn.MayBeApplied(err):
 		// Another owner has written the keyset since it was read.
+		r.lostWrites++
+		if r.lostWrites%lostWritesMax == 0 {
+			r.askToYield()
+		}
 		r.readLatest(false)
 	default:
 		r.failRound(err)
@@ -361,22 +367,12 @@ func contentTypeFor(mayUseReserve bool) string {
 // writeOf returns the write that stores the keyset as modified by round. The write is conditional on
 // the version that the round started from.
 func (r *keysetRunner) writeOf(round *keyset.Round) replica.Write {
-	w := replica.Write{
-		Key:         r.id.Key(),
-		Value:       r.keyset.Encode(),
-		Expiry:      r.keyset.ExpiresAt(),
-		ContentType: contentTypeFor(round.OnlyRemoves()),
-		Request:     newRequestID(),
-		Context:     r.last.context,
-		IfMatch:     !r.last.context.Empty(),
-		IfAbsent:    r.last.context.Empty(),
-	}
-	if !r.keyset.IsSettled() {
-		w.Meta = replica.UnsettledGroup
-		if !r.keyset.Ledger.SpansKeys(w.Key) {
-			w.Meta = replica.LockedGroup
-		}
-	}
+	w := writeOfKeyset(r.id.Key(), r.keyset)
+	w.ContentType = contentTypeFor(round.OnlyRemoves())
+	w.Request = newRequestID()
+	w.Context = r.last.context
+	w.IfMatch = !r.last.context.Empty()
+	w.IfAbsent = r.last.context.Empty()
 	r.counters.Writes.Add(1)
 	hadPages := r.hasPages
 	r.keysetBytes = len(w.Value)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/feature/redis/keyset"
+	"github.com/ringd/ringd/ring"
 )
 
 // A batch is closed once it reaches either of these bounds. Larger batches would gain nothing.
@@ -22,6 +23,23 @@ type pendingStep struct {
 	deadline time.Time
 	// done receives the result, and must not block. It is set to nil once called.
 	done func(keyset.Result, error)
+
+	// These fields are set for a call that goes into a joint write. keys is how many keys it names.
+	coordinator ring.MemberID
+	keys        int
+}
+
+// await calls enqueue, which has to queue the step, and waits for the result.
+func (e *pendingStep) await(enqueue func()) (result keyset.Result, err error) {
+	var ended sync.WaitGroup
+	ended.Add(1)
+	e.done = func(r keyset.Result, failure error) {
+		result, err = r, failure
+		ended.Done()
+	}
+	enqueue()
+	ended.Wait()
+	return result, err
 }
 
 func (e *pendingStep) end(result keyset.Result, err error) {
@@ -37,6 +55,8 @@ type batchSender struct {
 	queueConsumer[*pendingStep]
 	// waiting holds the steps taken from the queue. The current batch is a prefix of it.
 	waiting []*pendingStep
+	// isJoint is set if the steps are calls across keysets, which first go to their coordinator.
+	isJoint bool
 }
 
 func startSender(l queueConsumer[*pendingStep]) { (&batchSender{queueConsumer: l}).next() }
@@ -49,6 +69,10 @@ func (s *batchSender) next() {
 			s.leave()
 			return
 		}
+	}
+	if s.isJoint {
+		s.deliver(firstJointBatch(s.waiting))
+		return
 	}
 	s.deliver(firstBatch(s.waiting))
 }
@@ -78,13 +102,7 @@ func firstBatch(pending []*pendingStep) []*pendingStep {
 
 // take sends step to an owner of the given keyset, and waits for the result. The step takes effect
 // at most once.
-func (s *Store) take(id keyset.ID, step keyset.Step, deadline time.Time) (result keyset.Result, err error) {
-	var ended sync.WaitGroup
-	ended.Add(1)
-	s.outgoing.add(id, &pendingStep{step, deadline, func(r keyset.Result, e error) {
-		result, err = r, e
-		ended.Done()
-	}})
-	ended.Wait()
-	return result, err
+func (s *Store) take(id keyset.ID, step keyset.Step, deadline time.Time) (keyset.Result, error) {
+	e := &pendingStep{step: step, deadline: deadline}
+	return e.await(func() { s.outgoing.add(id, e) })
 }

@@ -52,6 +52,13 @@ type Member interface {
 	// proposal for it after the deadline.
 	BeginLead(w replica.Write, deadline time.Time, done func(quorum.Result, error))
 
+	// JointCoordinator returns the member that can commit a joint write of the keys now, if there is one. It
+	// does not block.
+	JointCoordinator([]replica.Key) (_ ring.MemberID, ok bool)
+	// WriteJointly carries out t in a joint write that this member coordinates. t has one condition on each
+	// of its keys. The answer is nil if t was left out, and an error means that the outcome is unknown.
+	WriteJointly(t *replica.Transact, deadline time.Time) (*replica.TransactAnswer, error)
+
 	Write(ctx context.Context, w replica.Write) (quorum.Result, error)
 	// WriteUncounted is like Write, but does not count as a client's request.
 	WriteUncounted(ctx context.Context, w replica.Write) (quorum.Result, error)
@@ -94,9 +101,8 @@ type CallStats struct {
 	Err     error
 }
 
-// Counters holds the counters that a store increments. The ringd_redis metrics document each of
-// them.
-type Counters struct{ Writes, Repeats, Transactions, SharedCommits, Waits, Settled *atomic.Int64 }
+// Counters holds the counters that a store increments. Their metrics document each of them.
+type Counters struct{ Writes, Repeats, Transactions, SharedCommits, Waits, Settled, Joint *atomic.Int64 }
 
 // A Store executes Redis commands at one member. It is safe for concurrent use.
 type Store struct {
@@ -109,6 +115,10 @@ type Store struct {
 	keyCounter  keyCounter
 	// givingWay counts the calls in transactIfFree.
 	givingWay atomic.Int64
+	// jointQueues orders the batches that this member commits in joint writes. yielded has the keyset.IDs
+	// that it leaves to their runners.
+	jointQueues turns.Queues[keyset.ID, *incomingBatch]
+	yielded     sync.Map
 
 	contention   contentionDetector
 	largeCommits firstSeenTimes
@@ -129,6 +139,7 @@ type Store struct {
 	loops     eventLoops
 	reads     keysetQueues[*activeCall]
 	outgoing  keysetQueues[*pendingStep]
+	spanning  keysetQueues[*pendingStep] // calls for joint writes, by their first keyset
 	incoming  keysetQueues[*incomingBatch]
 	senderID  uint64
 	serial    atomic.Int64
@@ -177,6 +188,7 @@ func New(m Member, counters Counters, limits memory.Limits) *Store {
 	s.loops.init(m)
 	s.reads.init(s, startReader)
 	s.outgoing.init(s, startSender)
+	s.spanning.init(s, startJointSender)
 	s.incoming.init(s, startRunner)
 	return s
 }

@@ -34,6 +34,26 @@ func storedIn(o causal.Object) storedValue {
 	return storedValue{value: current.Value, context: register.ContextFor(o), meta: current.Meta, expiry: current.Expiry}
 }
 
+// storedIfLive is like storedIn, for a vnode's own copy, which may have expired.
+func (s *Store) storedIfLive(own causal.Object) storedValue {
+	if !own.LiveAt(s.member.TimeOfDay().Earliest.UnixMilli()) {
+		return storedValue{}
+	}
+	return storedIn(own)
+}
+
+// writeOfKeyset returns a write, without a condition, that stores g under k.
+func writeOfKeyset(k replica.Key, g *keyset.Keyset) replica.Write {
+	w := replica.Write{Key: k, Value: g.Encode(), Expiry: g.ExpiresAt()}
+	if !g.IsSettled() {
+		w.Meta = replica.UnsettledGroup
+		if !g.Ledger.SpansKeys(k) {
+			w.Meta = replica.LockedGroup
+		}
+	}
+	return w
+}
+
 func (s storedValue) version() causal.Ballot { return register.Version(s.context) }
 
 // decode decodes a keyset for reading. Callers that execute commands pass a reservation: page reads

@@ -206,21 +206,28 @@ func (lists *waitLists) expire() {
 	}
 }
 
+// A keysetChange is a keyset on which batches were executed, with its versions before and after them.
+type keysetChange struct {
+	id            keyset.ID
+	keyset        *keyset.Keyset
+	before, after causal.Ballot
+}
+
 // conditionsToCount returns the wait conditions of blocked clients that must be reevaluated after
 // batches were executed. For keys known to be unchanged, it marks the cached result as valid for
 // the keyset's new version.
-func (r *keysetRunner) conditionsToCount() (conditions []command.WaitCondition) {
-	lists := &r.waitLists
+func (s *Store) conditionsToCount(c keysetChange) (conditions []command.WaitCondition) {
+	lists := &s.waitLists
 	if !lists.hasAny.Load() {
 		return nil
 	}
-	isEdited, after := r.keyset.Edits(), r.last.version()
+	isEdited := c.keyset.Edits()
 	lists.mu.Lock()
 	defer lists.mu.Unlock()
-	for condition, list := range lists.mu.byKeyset[r.id] {
-		list.isCounted = list.isCounted && list.countedIn == r.before && !isEdited(condition.Name)
+	for condition, list := range lists.mu.byKeyset[c.id] {
+		list.isCounted = list.isCounted && list.countedIn == c.before && !isEdited(condition.Name)
 		if list.isCounted {
-			list.countedIn = after
+			list.countedIn = c.after
 			list.runs++
 		} else {
 			conditions = append(conditions, condition)
@@ -233,9 +240,10 @@ func (r *keysetRunner) conditionsToCount() (conditions []command.WaitCondition) 
 // succeeded, it first wakes the blocked clients that the keyset can now serve. Any write that fills
 // a key thus wakes clients, with no code in the individual commands.
 func (r *keysetRunner) afterWaking(failure error, job func()) {
+	change := keysetChange{id: r.id, keyset: r.keyset, before: r.before, after: r.last.version()}
 	var conditions []command.WaitCondition
 	if failure == nil {
-		conditions = r.conditionsToCount()
+		conditions = r.conditionsToCount(change)
 	}
 	if len(conditions) == 0 {
 		r.loop.do(job)
@@ -243,20 +251,28 @@ func (r *keysetRunner) afterWaking(failure error, job func()) {
 	}
 	r.spawn(func() {
 		defer r.loop.do(job)
-		world, err := r.world()
-		if err != nil {
-			return
-		}
 		r.pages.until = clock.Now().Add(loadFor)
-		for _, condition := range conditions {
-			// A key with an uncommitted write counts as empty here. It is reevaluated after the next batch.
-			supply, err := supplyIn(r.id, r.keyset, world, condition)
-			r.updateWaitList(r.id, condition, func(list *waitList) {
-				list.supply = supply
-				list.runs++
-				list.countedIn = r.last.version()
-				list.isCounted = err == nil
-			})
-		}
+		r.recount(change, conditions)
 	})
+}
+
+// recount evaluates the result of conditionsToCount, and wakes clients. It may block to load pages.
+func (s *Store) recount(c keysetChange, conditions []command.WaitCondition) {
+	if len(conditions) == 0 {
+		return
+	}
+	world, err := s.world()
+	if err != nil {
+		return
+	}
+	for _, condition := range conditions {
+		// A key with an uncommitted write counts as empty here. It is reevaluated after the next batch.
+		supply, err := supplyIn(c.id, c.keyset, world, condition)
+		s.updateWaitList(c.id, condition, func(list *waitList) {
+			list.supply = supply
+			list.runs++
+			list.countedIn = c.after
+			list.isCounted = err == nil
+		})
+	}
 }

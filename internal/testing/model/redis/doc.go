@@ -3,7 +3,9 @@
 //
 // The model of stored results has two senders, whose batches reach several runners. Runners guess
 // wrongly, freeze and lose their answers, while time passes and the keyset expires. A batch must
-// take effect at most once, and its sender must be told the truth.
+// take effect at most once, and its sender must be told the truth. A joint write
+// follows the same rules: it is one more attempt that stores the batch's result, on the condition that
+// the batch's keyset is unchanged. Package model/joint shows that its other keysets change with that one.
 //
 // The model of commits builds on that: a step takes effect at most once, but perhaps after its
 // sender has given up. Two transactions lock the same keysets in opposite orders, and may die at any
