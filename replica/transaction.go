@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/ringd/ringd/replica/causal"
@@ -48,12 +49,22 @@ type TransactAnswer struct {
 	// Failed lists the positions of the conditions that don't hold, in order. If there are any, the
 	// transaction has had no effect.
 	Failed []int
+	// Refusal is the error of a patch that can't be applied. The transaction has then had no effect. Only
+	// a joint write sets it: members tell each other of it in a Failure.
+	Refusal *Error
 	// IsReplay is set if an earlier attempt of the request has already committed. The field States is
 	// then empty.
 	IsReplay bool
 	// States[i] is the state of operation i's key just after that operation, or nil if the key has no
 	// value. Only the state of a get is complete: of the others, use the version.
 	States []*causal.Sibling
+}
+
+// FailedPatch returns the error of a transaction whose operation at the given position has a patch that
+// can't be applied.
+func FailedPatch(position int, cause error) *Error {
+	field := fmt.Sprintf("operations[%d]", position)
+	return &Error{Kind: KindPrecondition, Field: field, Message: field + ": " + cause.Error()}
 }
 
 func (Transact) message()       {}

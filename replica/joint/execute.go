@@ -6,8 +6,8 @@ import (
 	"github.com/ringd/ringd/replica/register"
 )
 
-// BytesMax bounds the values that one joint write loads, and separately those that it writes and returns.
-// Its states are one record and one message, so larger transactions take locks.
+// BytesMax bounds the values that one joint write loads, and separately those that it patches, writes and
+// returns. Its states are one record and one message, and its patches keep an executor busy.
 const BytesMax = 1 << 20
 
 // An Execution runs the transactions of one joint write on the keys that its coordinator holds.
@@ -37,7 +37,7 @@ func (e *Execution) Add(k replica.Key, d register.Draft, timeOfDay int64) {
 
 // Execute runs t after the earlier transactions, and returns its outcome. It leaves everything unusual
 // to the transactions with locks, and then returns nil and changes nothing. That is so if a key is not
-// available or may have expired, if a patch fails, if t is too large, or if it has been here before.
+// available or may have expired, if t has been here before, or if too little of BytesMax is left for it.
 func (e *Execution) Execute(t replica.JointTransaction) *replica.TransactAnswer {
 	decision := replica.Write{Request: t.ID, Once: t.Once && t.IsRepeatable}
 	if !e.hasKeysOf(t) || !e.keys[t.Primary].Admits(&decision) {
@@ -49,7 +49,7 @@ func (e *Execution) Execute(t replica.JointTransaction) *replica.TransactAnswer 
 			result.Failed = append(result.Failed, i)
 		}
 	}
-	if len(result.Failed) == 0 && !e.plan(t) {
+	if len(result.Failed) == 0 && !e.plan(t, result) {
 		return nil
 	}
 	// A refusal rests on the keys too, so they are offered although they don't change.
@@ -57,7 +57,7 @@ func (e *Execution) Execute(t replica.JointTransaction) *replica.TransactAnswer 
 	for _, c := range t.Conditions {
 		e.keys[c.Key].isUsed = true
 	}
-	if len(result.Failed) > 0 {
+	if len(result.Failed) > 0 || result.Refusal != nil {
 		return result
 	}
 	result.States = e.apply(t)
@@ -87,28 +87,45 @@ func (k *heldKey) isAvailable() bool { return k != nil && !k.mayHaveExpired(k.St
 
 func (k *heldKey) mayHaveExpired(s *causal.Sibling) bool { return s.Expired(k.timeOfDay) }
 
-// plan computes the results of t's writes, and reports whether t can be applied.
-func (e *Execution) plan(t replica.JointTransaction) bool {
+// plan computes the results of t's writes, or sets result.Refusal. It reports false if t is left out.
+func (e *Execution) plan(t replica.JointTransaction, result *replica.TransactAnswer) bool {
 	e.planned = e.planned[:0]
-	bytes := 0
 	sizes := make(map[replica.Key]int) // of the values that t has written so far
 	for i := range t.Operations {
 		op := &t.Operations[i]
 		k := e.keys[op.Key]
 		if op.IsGet {
-			bytes += max(k.State().ValueSize, sizes[op.Key])
+			if !e.spend(max(k.State().ValueSize, sizes[op.Key])) {
+				return false
+			}
 			continue
+		}
+		patched := 0 // paid for first, because a patch is work even if it fails
+		if op.Patch != nil {
+			patched = k.State().ValueSize
+		}
+		if !e.spend(patched) {
+			return false
 		}
 		w := op.Write
 		w.Request = t.ID
-		next, ok := k.Plan(w)
-		bytes += next.ValueSize
-		if !ok || k.mayHaveExpired(&next) || bytes > e.bytesLeft {
+		next, refusal := k.Plan(w)
+		if refusal != nil {
+			k.isUsed = true
+			result.Refusal = replica.FailedPatch(i, refusal)
+			return true
+		}
+		if k.mayHaveExpired(&next) || !e.spend(max(0, next.ValueSize-patched)) {
 			return false
 		}
 		sizes[op.Key] = next.ValueSize
 		e.planned = append(e.planned, next)
 	}
+	return true
+}
+
+// spend takes bytes from what is left of BytesMax, and reports whether there were enough.
+func (e *Execution) spend(bytes int) bool {
 	if bytes > e.bytesLeft {
 		return false
 	}

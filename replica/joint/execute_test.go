@@ -30,7 +30,17 @@ func registerOf(value string) causal.Object {
 
 func draftOf(o causal.Object) (register.Draft, bool) {
 	owner := register.Owner{Known: causal.Known{Object: o}, Class: class}
-	return owner.Draft(register.Proposer{Incarnation: 1, Now: now, OnceMax: 100})
+	return owner.Draft(register.Proposer{Incarnation: 1, Now: now, OnceMax: 100, Patcher: patcher{}})
+}
+
+// patcher refuses each patch, and counts them in patches.
+type patcher struct{}
+
+var patches int
+
+func (patcher) Patched(w replica.Write, _ causal.Sibling) (replica.Write, *replica.Error) {
+	patches++
+	return w, replica.Errorf(replica.KindPrecondition, "sold out")
 }
 
 // executionOn returns an execution in which the keys x and y have the given value.
@@ -57,6 +67,8 @@ func transaction(steps ...string) replica.JointTransaction {
 			t.Conditions = append(t.Conditions, replica.KeyCondition{Key: w.Key, Condition: condition})
 			t.IsRepeatable = true
 			continue
+		case "patch":
+			w.Patch = new(replica.Patch)
 		case "expired":
 			w.Expiry = now.UnixMilli()
 		}
@@ -69,6 +81,8 @@ func outcomeOf(a *replica.TransactAnswer) (text string) {
 	switch {
 	case a == nil:
 		return "left out"
+	case a.Refusal != nil:
+		return a.Refusal.Error()
 	case len(a.Failed) > 0:
 		return fmt.Sprint("failed ", a.Failed)
 	}
@@ -106,6 +120,31 @@ func TestTransactionsSeeTheEarlierOnes(t *testing.T) {
 		if got := outcomeOf(e.Execute(c.transaction)); got != c.want {
 			t.Errorf("transaction %d: %s, want %s", i, got, c.want)
 		}
+	}
+}
+
+func TestAFailedPatchIsAnsweredAndRestsOnItsKey(t *testing.T) {
+	e := executionOn("old")
+	if got := outcomeOf(e.Execute(transaction("patch y", "put x one"))); got != "operations[0]: sold out" {
+		t.Errorf("the outcome is %q", got)
+	}
+	offer := e.Offer(bothKeys)
+	if len(offer) != 2 || decode(t, offer[0].Object).State().State.Version != firstVersion {
+		t.Errorf("the offer is %+v", offer)
+	}
+}
+
+func TestOnlyPatchesThatHaveRoomAreComputed(t *testing.T) {
+	e := executionOn(strings.Repeat("v", joint.BytesMax/4))
+	patches = 0
+	answered := 0
+	for range 100 {
+		if e.Execute(transaction("patch x")) != nil {
+			answered++
+		}
+	}
+	if answered != 4 || patches != 4 {
+		t.Errorf("%d transactions were answered, and %d patches computed; want 4 of each", answered, patches)
 	}
 }
 

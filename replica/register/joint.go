@@ -65,13 +65,13 @@ func (d *Draft) Admits(w *replica.Write) bool {
 	return !isKnown && d.proposer.checkOnceCapacity(s, w) == nil
 }
 
-// Plan returns the value or tombstone that w would store. It reports false if w has a patch that fails.
-func (d *Draft) Plan(w replica.Write) (causal.Sibling, bool) {
+// Plan returns the value or tombstone that w would store. It fails if w has a patch that can't be applied.
+func (d *Draft) Plan(w replica.Write) (causal.Sibling, *replica.Error) {
 	var refusal *replica.Error
 	if w.Patch != nil {
 		w, refusal = d.proposer.Patcher.Patched(w, d.state)
 	}
-	return w.Sibling(d.proposer.Time), refusal == nil
+	return w.Sibling(d.proposer.Time), refusal
 }
 
 // Write makes next, a result of Plan, the key's state, with a new version.

@@ -67,7 +67,7 @@ type Queued struct {
 
 	// owners is zero unless the transaction may take part in a joint write (see joint.go).
 	owners ring.JointOwners
-	// leftOut counts the joint writes that have not carried the transaction out.
+	// leftOut counts the joint writes in which the transaction was the oldest that was not carried out.
 	leftOut int
 }
 

@@ -92,10 +92,12 @@ func answerIn(r quorum.Result, i int) *sharedAnswer {
 	switch {
 	case r.Err != nil:
 		return &sharedAnswer{err: new(*r.Err)}
-	case len(r.Transactions) > 0 && r.Transactions[i] != nil:
-		return &sharedAnswer{result: Result(*r.Transactions[i])}
+	case len(r.Transactions) == 0 || r.Transactions[i] == nil:
+		return nil
+	case r.Transactions[i].Refusal != nil:
+		return &sharedAnswer{err: r.Transactions[i].Refusal}
 	}
-	return nil
+	return &sharedAnswer{result: Result(*r.Transactions[i])}
 }
 
 // commitJointly commits a batch in one joint write. Of the transactions that this leaves out, it returns
@@ -119,24 +121,26 @@ func (q *Queued) commitJointly(batch []*Place) (alone, again []*Place) {
 	isFirstTry := !slices.ContainsFunc(batch, func(p *Place) bool { return p.Item.leftOut > 0 })
 	result := q.member.CommitJointly(plan, transactions, isFirstTry)
 	for i, p := range batch {
-		if p.Item.answer = answerIn(result, i); p.Item.answer != nil {
-			continue
-		}
-		p.Item.leftOut++
-		if len(alone) == 0 && p.Item.leftOut >= jointTries {
-			// Only the oldest takes locks. If all did, their locks would keep the next batches out too.
-			alone = append(alone, p)
-		} else {
+		if p.Item.answer = answerIn(result, i); p.Item.answer == nil {
 			again = append(again, p)
 		}
 	}
 	if result.Err == nil {
-		q.member.CountJoint(len(batch) - len(alone) - len(again))
+		q.member.CountJoint(len(batch) - len(again))
+	}
+	if len(again) == 0 {
+		return nil, nil
+	}
+	// Only the oldest has had a fair try: the others may have found no room, or the locks of the one
+	// before. If they took locks too, these would keep the next batches out.
+	oldest := again[0].Item
+	if oldest.leftOut++; oldest.leftOut >= jointTries {
+		return again[:1:1], again[1:]
 	}
 	if len(again) == len(batch) {
 		q.member.Pause(jointRetryAfter)
 	}
-	return alone, again
+	return nil, again
 }
 
 // keysOf returns the distinct keys of a batch.

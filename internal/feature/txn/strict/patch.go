@@ -1,7 +1,6 @@
 package strict
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/ringd/ringd/replica"
@@ -22,8 +21,7 @@ func (t *transaction) refuseFailedPatches(writes []replica.Write, answers []txn.
 		}
 		answers[i] = txn.StepResult{StepAnswer: replica.StepAnswer{Outcome: replica.OutcomeRefused}}
 		if t.patchErr == nil {
-			field := fmt.Sprintf("operations[%d]", t.request.positionOfPatch(w.Key))
-			t.patchErr = &replica.Error{Kind: replica.KindPrecondition, Field: field, Message: field + ": " + a.Err.Error()}
+			t.patchErr = replica.FailedPatch(t.request.positionOfPatch(w.Key), a.Err)
 		}
 	}
 }
