@@ -27,6 +27,8 @@ type jointWrite struct {
 	unconfirmed int
 	// offered says what has become of the last offer at each member to which it was sent.
 	offered [2]requestState
+	// hasMetFullDisk is true once an acceptor has had no room for an offer.
+	hasMetFullDisk bool
 	// offerTo is the member that gets the last offer of a recovery.
 	offerTo ring.MemberID
 	// recovery is nil until the first offer has failed. round numbers its sets of answers, and asked has the
@@ -266,6 +268,9 @@ func (w *jointWrite) offer(now time.Time, to []ring.MemberID, fx *Effects) {
 func (w *jointWrite) takeVote(now time.Time, acceptor int, m replica.Message, fx *Effects) {
 	if _, isAccepted := m.(replica.Accepted); !isAccepted {
 		w.offered[acceptor] = failed
+		if f, ok := m.(replica.Failure); ok && replica.ReasonOf(f.Err) == replica.ReasonDiskFull {
+			w.hasMetFullDisk = true
+		}
 		if w.stage == offering && !slices.Contains(w.offered[:], outstanding) {
 			w.revoke(now, fx)
 		}
@@ -289,6 +294,9 @@ func (w *jointWrite) revoke(now time.Time, fx *Effects) {
 		w.recovery = joint.NewRecovery(w.pending)
 		w.round = 1
 		w.asked = make([][causal.JointOwners]revocation, len(w.pending.Slots))
+	}
+	if w.hasMetFullDisk {
+		w.view.Pause.extend(now)
 	}
 	w.stage = revoking
 	w.checkAt = now.Add(jointTick)

@@ -223,6 +223,16 @@ func TestAnIncompleteOwnerKeepsTheRevocation(t *testing.T) {
 	b.refuses(replica.KindAborted, offer)
 }
 
+func TestAFullDiskRefusesAnOfferButNotItsRevocation(t *testing.T) {
+	b := newAcceptor(t)
+	offer := offerOf(t, "v")
+	b.step(vnode.Room{Level: vnode.RoomNone})
+	b.refuses(replica.ReasonDiskFull.Errorf("").Kind, offer)
+	_ = b.do(replica.Prepare{Key: strictKey, Ballot: 1 << 40, Revokes: true}).(replica.Promise)
+	b.step(vnode.Room{Level: vnode.RoomEnough})
+	b.refuses(replica.KindAborted, offer)
+}
+
 func TestAWatchReportsJointWrites(t *testing.T) {
 	offer := offerOf(t, "v")
 	merge := replica.Transfer{Items: []replica.Item{{Key: strictKey, Object: offer.States[0].Object}}}

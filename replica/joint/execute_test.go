@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/joint"
 	"github.com/ringd/ringd/replica/register"
+	"github.com/ringd/ringd/replica/txn"
 )
 
 const class = 3
@@ -165,6 +166,18 @@ func TestTheOfferHasTheKeysThatAnOutcomeRestsOn(t *testing.T) {
 	offer = e.Offer(bothKeys)
 	if len(offer) != 2 || decode(t, offer[1].Object).State().State.Version != firstVersion {
 		t.Errorf("with a condition on y, the offer is %+v", offer)
+	}
+}
+
+func TestALockedKeyIsNotAvailable(t *testing.T) {
+	o := registerOf("old")
+	lock := txn.Intent[struct{}]{Transaction: replica.Transaction{ID: 1, Primary: bothKeys[0].Key}, Ticket: firstVersion}
+	o.State().State.Ledger = txn.Encode(&txn.Ledger{Intents: []txn.Intent[struct{}]{lock}})
+	if _, err := txn.LedgerIn(o.State()); err != nil {
+		t.Fatal(err)
+	}
+	if _, ok := draftOf(o); ok {
+		t.Error("a joint write may use a locked key")
 	}
 }
 

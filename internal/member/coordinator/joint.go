@@ -51,7 +51,7 @@ func (c *Coordinator) allowJoints(ctx context.Context) {
 }
 
 func (c *Coordinator) jointView(deadline time.Time) quorum.JointView {
-	return quorum.JointView{Self: c.self, Latest: c.latest, Peers: c, Deadline: deadline}
+	return quorum.JointView{Self: c.self, Latest: c.latest, Peers: c, Pause: &c.jointPause, Deadline: deadline}
 }
 
 func (c *Coordinator) askForJoints() {

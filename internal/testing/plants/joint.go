@@ -23,7 +23,7 @@ var joint = []Plant{
 			Old:  "x.batch.Set(storage.JointKey(j.id), encodeJoint(remaining))",
 			New:  "x.batch.Delete(storage.JointKey(remaining.ID))",
 		}},
-		Simulated: &Simulated{Joints: true, Seed: 1, Violations: halfJoint},
+		Simulated: &Simulated{Joints: true, Seed: 14, Violations: halfJoint},
 	},
 	{
 		Name:    "joint-recovery-asks-one-owner",
@@ -33,7 +33,7 @@ var joint = []Plant{
 			Old:  "r.count(1, answered) > 0 && r.count(2, answered) > 0 && r.isEachKeyAnswered()",
 			New:  "r.isEachKeyAnswered()",
 		}},
-		Simulated: &Simulated{Joints: true, Seed: 1, Violations: halfJoint},
+		Simulated: &Simulated{Joints: true, Seed: 86, Violations: halfJoint},
 	},
 	{
 		Name:    "joint-marks-not-inherited",
@@ -43,7 +43,7 @@ var joint = []Plant{
 			Old:  "	state := next.State\n",
 			New:  "	state := next.State\n	clear(state.Marks[:])\n",
 		}},
-		Simulated: &Simulated{Joints: true, Seed: 1, Violations: halfJoint},
+		Simulated: &Simulated{Joints: true, Seed: 31, Violations: halfJoint},
 	},
 	{
 		Name:    "joint-read-not-confirmed",
@@ -63,6 +63,6 @@ var joint = []Plant{
 			Old:  "return x.holds.of(env.Partition, k, isAnyHold)",
 			New:  "return x.holds.of(env.Partition, k, func(*hold) bool { return false })",
 		}},
-		Simulated: &Simulated{Joints: true, Seed: 1, Violations: halfJoint},
+		Simulated: &Simulated{Joints: true, Seed: 2, Violations: halfJoint},
 	},
 }

@@ -159,7 +159,8 @@ func (w *world) jointLeftovers() string {
 }
 
 func (m *member) jointView(deadline time.Time) quorum.JointView {
-	return quorum.JointView{Self: m.id, Latest: func() *state.State { return m.state }, Peers: m, Deadline: deadline}
+	latest := func() *state.State { return m.state }
+	return quorum.JointView{Self: m.id, Latest: latest, Peers: m, Pause: &m.jointPause, Deadline: deadline}
 }
 
 func (m *member) launchJoint(op quorum.Op, done func(quorum.Result)) {

@@ -10,9 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/register"
+	"github.com/ringd/ringd/replica/txn"
+	"github.com/ringd/ringd/ring"
 )
 
 const timeout = 4 * time.Second
@@ -254,6 +257,36 @@ func TestNothingIsBegunForACallerThatHasLeft(t *testing.T) {
 			c.together(t, callers, want...)
 		})
 	}
+}
+
+// A stalledHost takes until its deadline to plan a joint write.
+type stalledHost struct{ *host }
+
+func (h stalledHost) JointView() quorum.JointView {
+	time.Sleep(time.Until(h.deadline))
+	return h.host.JointView()
+}
+
+func TestAFollowerThatLeavesAJointWriteMayHaveBeenApplied(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		endWriter, _ := c.writers.AwaitAlone([]replica.Key{key("a")}, time.Now())
+		var errs [2]error
+		var running sync.WaitGroup
+		for i := range errs {
+			one := c.caller("put a")
+			one.deadline = one.deadline.Add(time.Duration(i) * timeout) // the second leads
+			q := &Queued{transaction: newTransaction(one.host, &one.request), member: stalledHost{one.host}, owners: ring.JointOwners{{1}}}
+			running.Go(func() {
+				_, errs[i] = q.write(&Place{Keys: q.transaction.keys, Shares: true, Deadline: one.deadline, Item: q})
+			})
+			synctest.Wait()
+		}
+		endWriter()
+		running.Wait()
+		if !txn.MayBeApplied(errs[0]) {
+			t.Errorf("the follower got %v, want an unknown outcome", errs[0])
+		}
+	})
 }
 
 func TestReadersOfMostlyOwnKeysDoNotWaitForEachOther(t *testing.T) {
