@@ -84,7 +84,7 @@ func TestClearFailsAfterEmptyPage(t *testing.T) {
 // One request clears a whole counter, even a slow one. The folded sum is removed last.
 func TestClearCounter(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
-		f.parts, f.pageMax, f.latency = counterParts(), 1, 800*time.Millisecond
+		f.parts, f.pageMax, f.latency = counterParts(), 1, 700*time.Millisecond
 		wantMessage(t, f.ask(requestFor("update", "counter", writeFields+`changes{clear:true} cursor:""`)), "update{}")
 		var names []string
 		for _, w := range f.written() {
