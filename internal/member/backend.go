@@ -77,7 +77,14 @@ func (m *Member) Transact(ctx context.Context, r *strict.Request) (strict.Result
 	}
 	defer leave()
 	began := clock.Now()
-	result, err := c.Transact(ctx, r, false)
+	var result strict.Result
+	if m.core.Hold().IsHeld() {
+		// A backup reads each key of a joint write again. So the transactions that it does not pause, such
+		// as those on one key, would keep it from ending.
+		result, err = c.TransactWithLocks(ctx, r)
+	} else {
+		result, err = c.Transact(ctx, r, false)
+	}
 	m.observer.RecordTransaction(ctx, r, result, time.Since(began), err)
 	return result, err
 }

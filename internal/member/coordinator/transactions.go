@@ -18,6 +18,17 @@ import (
 // Transact carries out a transaction over strict keys. The argument forwarded says that another member has
 // sent it, because this one coordinates the joint writes of its keys.
 func (c *Coordinator) Transact(ctx context.Context, r *strict.Request, forwarded bool) (strict.Result, error) {
+	return c.transact(ctx, r, func(m *transactionHost) (strict.Result, error) { return strict.TransactInQueue(m, r, forwarded) })
+}
+
+// TransactWithLocks is like Transact, but never uses a joint write.
+func (c *Coordinator) TransactWithLocks(ctx context.Context, r *strict.Request) (strict.Result, error) {
+	return c.transact(ctx, r, func(m *transactionHost) (strict.Result, error) { return strict.Transact(m, r) })
+}
+
+func (c *Coordinator) transact(
+	ctx context.Context, r *strict.Request, run func(*transactionHost) (strict.Result, error),
+) (strict.Result, error) {
 	primary := r.Keys()[0]
 	v, err := c.view(ctx, primary, replica.Options{Timeout: r.Timeout})
 	if err != nil {
@@ -26,7 +37,7 @@ func (c *Coordinator) Transact(ctx context.Context, r *strict.Request, forwarded
 	m, cancel := c.strictMember(ctx, v.Deadline, r.Slack())
 	defer cancel()
 	m.primary = primary
-	return strict.TransactInQueue(m, r, forwarded)
+	return run(m)
 }
 
 // withIntentResolution wraps the callback of a strict read. If a transaction has locked the key,

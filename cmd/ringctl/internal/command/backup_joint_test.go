@@ -106,3 +106,24 @@ func TestBackupsKeepJointWritesWhole(t *testing.T) {
 	}
 	wait.Until(t, "no key is held", func() bool { return metric("ringd_vnode_holds") == 0 })
 }
+
+// A backup does not pause transactions on a single key, so they must not keep it from ending.
+func TestBackupEndsBesideTransactionsOnOneKey(t *testing.T) {
+	w := startTwins(t, 3)
+	ctx, stop := context.WithCancel(t.Context())
+	var writers sync.WaitGroup
+	defer writers.Wait()
+	defer stop()
+	for i := range 4 {
+		put := client.Transaction{Then: []client.Operation{w.client.BucketType("twins").Bucket("single").PutOp(strconv.Itoa(i), nil)}}
+		writers.Go(func() {
+			for ctx.Err() == nil {
+				_, _ = w.client.Transact(context.WithoutCancel(ctx), put)
+			}
+		})
+	}
+	wait.Until(t, "joint writes commit", func() bool {
+		return clustertest.Metric(t, w.members, "ringd_transaction_joint_total", "m1", "m2", "m3") > 10
+	})
+	w.ok("backup", t.TempDir())
+}
