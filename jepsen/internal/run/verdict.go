@@ -155,7 +155,7 @@ func (r Result) Text() string {
 		fmt.Fprintf(&b, "  transactions in batches: at least %d shared a read, and %d a commit\n", v.SharedReads, v.SharedCommits)
 	}
 	if answered := workload.AnsweredTransactions(r.History); answered > 0 {
-		fmt.Fprintf(&b, "  joint writes: at least %d of %d answered transactions that write (%d%%)\n",
+		fmt.Fprintf(&b, "  joint writes: at least %d of %d answered transactions (%d%%); snapshots of quiet keys need none\n",
 			v.Joint, answered, 100*v.Joint/answered)
 	}
 	for _, line := range v.Summary {

@@ -227,14 +227,16 @@ func (*txnKeys) Summarize(h history.History) []string {
 	}
 }
 
-// AnsweredTransactions counts the transactions with writes that were committed or refused.
+// AnsweredTransactions counts the transactions that were committed or refused, with the reads of transaction functions.
 func AnsweredTransactions(h history.History) (answered int) {
 	for _, op := range h.Ops {
-		if op.Kind != kindTransact && op.Kind != kindUpdate {
-			continue
-		}
-		answered += len(op.Values)
-		if op.Outcome == history.OK || len(accesses(op, verbMisses)) > 0 {
+		isAnswered := op.Outcome == history.OK || len(accesses(op, verbMisses)) > 0
+		switch {
+		case op.Kind == kindUpdate && isAnswered:
+			answered += 2 * (len(op.Values) + 1)
+		case op.Kind == kindUpdate:
+			answered += 2 * len(op.Values)
+		case isAnswered && (op.Kind == kindTransact || op.Kind == kindSnapshot):
 			answered++
 		}
 	}
