@@ -154,7 +154,7 @@ func (d *Delivery) drop(_ time.Time, items []replica.Item, fx *Effects) {
 
 // adopt tells the owner that it now has the writes that this member coordinated as a fallback
 // (d.own). The owner adds them to its seen vector, the version vector of all writes it has merged.
-// Otherwise the tombstones among these writes could never be removed.
+// Otherwise the tombstones among these writes would stay until the writes are given up as orphans.
 func (d *Delivery) adopt(fx *Effects) {
 	d.adopting = true
 	if len(d.own) == 0 || d.owner == d.self {

@@ -33,6 +33,7 @@ type Move struct {
 	busy       int       // anti-entropy sessions that did not begin, because a vnode was busy
 	overloaded int       // how many of the sessions counted in m.busy were refused due to overload
 	compared   Receipt   // the Receipt from the last anti-entropy session
+	trimming   int       // the vnodes that are taking tombstones out of their Merkle trees
 	err        *replica.Error
 }
 
@@ -42,6 +43,8 @@ type MoveConfig struct {
 	Replicas, FirstReplicas int
 	Leaves                  uint32
 	Sending                 Sending
+	// MayTrim says that the new owner understands replica.TrimTrees.
+	MayTrim bool
 }
 
 const (
@@ -164,7 +167,7 @@ func (m *Move) advance(now time.Time, fx *Effects) {
 			m.enter(m.stage.Next(), fx)
 		}
 	}
-	if m.stage.Compares() && m.session == nil {
+	if m.stage.Compares() && m.session == nil && m.trimming == 0 {
 		m.beginSession(now, fx)
 	}
 }
@@ -249,14 +252,46 @@ func (m *Move) stepSession(now time.Time, e replica.Event, fx *Effects) {
 	case inner.Err != nil:
 		m.fail(inner.Err)
 	default:
-		next, err := m.stage.AfterComparison(m.config.Move, MoveComparison{
+		c := MoveComparison{
 			Round: m.rounds - m.busy, Differed: p.Differed, Agreed: x.Agreed(), FromIncomplete: x.sides[0].incomplete,
-		})
+		}
+		trims := m.config.MayTrim && m.stage == MoveCatchingUp && x.deleted > catchUpDiffering
+		if trims {
+			c.Differed = max(c.Differed, x.deleted)
+		}
+		next, err := m.stage.AfterComparison(m.config.Move, c)
 		if err != nil {
 			m.fail(err)
 			return
 		}
 		m.compared = x.acknowledgement()
-		m.enter(next, fx)
+		if !trims {
+			m.enter(next, fx)
+			return
+		}
+		m.trimming = 2
+		m.trim(m.config.From, replica.Key{}, next, fx)
+		m.trim(m.config.To, replica.Key{}, next, fx)
 	}
+}
+
+// trim has a vnode take the tombstones that it has seen out of its Merkle trees, so that later sessions
+// don't compare them. Reaping would do that too, but only at an owner. When both vnodes are done, the
+// stage next begins.
+func (m *Move) trim(at ring.MemberID, after replica.Key, next MoveStage, fx *Effects) {
+	m.ask(fx, at, replica.TrimTrees{After: after}, func(_ time.Time, answer replica.Message, fx *Effects) bool {
+		a, ok := answer.(replica.TrimTreesAnswer)
+		if !ok {
+			return false
+		}
+		if a.Next != (replica.Key{}) {
+			m.trim(at, a.Next, next, fx)
+			return true
+		}
+		m.trimming--
+		if m.trimming == 0 {
+			m.enter(next, fx)
+		}
+		return true
+	})
 }

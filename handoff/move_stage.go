@@ -63,7 +63,7 @@ func (s MoveStage) Compares() bool { return s == MoveCatchingUp || s == MoveClos
 type MoveComparison struct {
 	// Round is the number of anti-entropy sessions so far, including this one.
 	Round int
-	// Differed is the number of keys that differed.
+	// Differed is the number of keys that differed, or that the next session would compare again.
 	Differed int
 	// Agreed is true if every key could be compared, whether or not it differed.
 	Agreed bool

@@ -64,7 +64,7 @@ func (c *cluster) install() {
 
 func (c *cluster) move(m replica.Move) *replica.Error {
 	c.t.Helper()
-	return c.run(c.byID(m.From), handoff.NewMove(handoff.MoveConfig{Move: m, Replicas: 3, Leaves: replica.Leaves(partitions), Sending: sending}))
+	return c.run(c.byID(m.From), handoff.NewMove(handoff.MoveConfig{Move: m, Replicas: 3, Leaves: replica.Leaves(partitions), Sending: sending, MayTrim: true}))
 }
 
 // captured returns the status of a vnode at the beginning of a session.
@@ -451,5 +451,56 @@ func TestMoveBehindALongComparison(t *testing.T) {
 		if err := c.move(m); (err != nil) != isOverloaded {
 			t.Errorf("overloaded: %v, error: %v", isOverloaded, err)
 		}
+	}
+}
+
+// Keys that the new owner has got are deleted. The session after the fence must not compare them again.
+func TestDeletionsDuringAMoveDoNotProlongTheFence(t *testing.T) {
+	const keys = 300 // more than a page of tombstones
+	for name, remove := range map[string]func(c *cluster){
+		"deletions": func(c *cluster) {
+			for i := range keys {
+				k := fmt.Sprint("k", i)
+				read, _ := c.read("B", k)
+				c.delete("B", k, read.Context, "A", "C")
+			}
+			c.agree("A", "B")
+		},
+		"a drop": func(c *cluster) {
+			wantSame(t, "the drop's error", c.run(c.host("A"), handoff.NewDrop(handoff.DropConfig{
+				Type: "default", Bucket: "b", Owners: c.ring.Owners(part), Session: c.sessionConfig("A", "B"),
+				Up: func(ring.MemberID) bool { return true },
+			})), "<nil>")
+		},
+	} {
+		c := newCluster(t)
+		for i := range keys {
+			c.put("B", fmt.Sprint("k", i), "v", nil, "A", "C")
+		}
+		c.round()
+		m := c.beginMove(1, "A", "F", false)
+		isRemoved, isFenced, compared := false, false, 0
+		c.intercept = func(_ *host, message replica.Message) replica.Message {
+			switch message := message.(type) {
+			case replica.BeginSession:
+				if !isRemoved {
+					isRemoved = true
+					remove(c)
+					c.reap("A")
+				}
+			case replica.Fence:
+				isFenced = true
+			case replica.Heads:
+				if isFenced {
+					compared += len(message.Keys)
+				}
+			}
+			return nil
+		}
+		wantSame(t, name+": error", c.move(m), "<nil>")
+		wantSame(t, name+": keys compared after the fence", compared, 0)
+		c.endMove(m, false)
+		wantValues(t, c.values("F", "k7"))
+		c.wantTreesRight("F")
 	}
 }

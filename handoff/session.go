@@ -60,6 +60,8 @@ type Session struct {
 	hasWithheld bool
 	// expected estimates how many objects the session sends in all.
 	expected int
+	// deleted counts the compared keys of which Self has no value.
+	deleted int
 	// isConcurrent is true if the session neither waits for nor blocks other sessions of its vnodes.
 	// That is safe, but may send an object twice.
 	isConcurrent bool

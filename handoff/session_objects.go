@@ -72,6 +72,9 @@ func (x *Session) compareHeads(keys []replica.Key) {
 			x.clean = false
 			continue
 		}
+		if !a.Object.Live() {
+			x.deleted++
+		}
 		sides := [2]Side{sideOf(c.heads[0], j), sideOf(c.heads[1], j)}
 		if c.unproven[k] && (len(vouched(sides[0], sides[1])) > 0 || len(vouched(sides[1], sides[0])) > 0) {
 			x.hasWithheld = true

@@ -121,7 +121,7 @@ func TestDeletesAreForgotten(t *testing.T) {
 }
 
 // A tombstone stays as long as the owners were not compared since the deletion. It is not reported as stuck.
-// A tombstone is stuck if it names a write that was lost with its coordinator.
+// A tombstone is stuck if it names a write that was lost with its coordinator, until upkeep gives that write up.
 func TestDeletesThatStayAreTold(t *testing.T) {
 	c := newCluster(t)
 	o := c.put("A", "k", "v", nil, "B", "C")
@@ -138,7 +138,7 @@ func TestDeletesThatStayAreTold(t *testing.T) {
 	for _, stuck := range []int{0, 1} {
 		for _, name := range []string{"A", "B", "C"} {
 			if r := c.reap(name); r.Stuck != stuck {
-				t.Fatalf("%s: %+v, and %d can never be forgotten", name, r, stuck)
+				t.Fatalf("%s: %+v, and %d are stuck", name, r, stuck)
 			}
 		}
 		c.now = c.now.Add(time.Second)

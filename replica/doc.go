@@ -76,6 +76,7 @@
 //	ScanObjects      old owner → its own vnode                     ScanObjectsAnswer
 //	Transfer         old owner → new owner                         TransferAnswer
 //	(all anti-entropy messages, several times)
+//	TrimTrees        old owner → both                              TrimTreesAnswer
 //	Fence            old owner → its own vnode                     FenceAnswer
 //	FenceStatus      old owner → its own vnode                     FenceStatusAnswer
 //	CompleteMove     old owner → new owner                         CompleteMoveAnswer
@@ -133,4 +134,6 @@
 //	Unsettled        any member → its own vnode                    UnsettledAnswer
 //	WatchTransactions  any member → its own vnode                 WatchTransactionsAnswer
 //	Reap             owner → its own vnode                         ReapAnswer
+//	FindStrays       first owner → all members that store data     FindStraysAnswer
+//	Salvaging        member that salvages → its own vnode          SalvagingAnswer
 package replica

@@ -70,6 +70,16 @@ type CompleteMove struct {
 // CompleteMoveAnswer says that the vnode has durably recorded the completion.
 type CompleteMoveAnswer struct{}
 
+// TrimTrees takes a page of tombstones out of the Merkle trees, if the vnode's seen vector covers them.
+type TrimTrees struct {
+	After Key // the zero Key for the first page
+}
+
+// TrimTreesAnswer answers TrimTrees.
+type TrimTreesAnswer struct {
+	Next Key // the cursor for the next page, or the zero Key after the last
+}
+
 // The messages below go to vnodes of the same member only.
 
 // ScanObjects asks for whole objects in the order in which they are stored, beginning after a cursor.
@@ -155,6 +165,8 @@ func (TakeSlot) message()             {}
 func (BeginMoveAnswer) message()      {}
 func (CompleteMove) message()         {}
 func (CompleteMoveAnswer) message()   {}
+func (TrimTrees) message()            {}
+func (TrimTreesAnswer) message()      {}
 func (ScanObjects) message()          {}
 func (ScanObjectsAnswer) message()    {}
 func (Fence) message()                {}

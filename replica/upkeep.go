@@ -193,10 +193,11 @@ type CounterList struct {
 type ReapAnswer struct {
 	Reaped, Kept int
 	// Stuck counts the tombstones that were kept because their context includes a write that no owner
-	// has recorded as merged (in its seen vector). They may stay forever: see docs/design.md.
-	Stuck int
-	Last  Key  // the cursor for the next request
-	Done  bool // there are no more tombstones
+	// has recorded as merged (in its seen vector). Orphans has those of these writes that may be given up.
+	Stuck   int
+	Orphans causal.Vector
+	Last    Key  // the cursor for the next request
+	Done    bool // there are no more tombstones
 	// Uncompared has the counters of this page that the vnode folds only at a FoldCounter.
 	// It is nil if there are none.
 	Uncompared *CounterList

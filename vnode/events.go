@@ -37,6 +37,8 @@ type Installed struct {
 	Ring *ring.Ring
 	// Moves holds the moves of replica slots to carry out now, by partition.
 	Moves map[ring.PartitionID]replica.Move
+	// Members is a hash of the members that store data (see replica.FindStrays).
+	Members uint64
 	// Leaving says that the member is leaving the cluster and takes no more hints.
 	Leaving bool
 	// BucketTypes are the bucket types, by name. A request for another type waits for a newer state.

@@ -199,6 +199,9 @@ func (gc *tombstoneGC) reapKey(k replica.Key, page *tombstoneGCProgress) error {
 		}
 	}
 	if gc.counters.AwaitsFolding(k, s.Object) {
+		if gc.history.IsComparedSince(t.Class, s.Object) {
+			gc.addOrphans(answer, t.Class, s.Object.Context, gc.history.Known(k))
+		}
 		switch isRemoved, err := gc.folder.reapFolded(t.Class, s, page); {
 		case records.IsCorrupt(err):
 			// One of the counter's increments is corrupt. Report it and go on: a read or the next
@@ -236,6 +239,7 @@ func (gc *tombstoneGC) reapKey(k replica.Key, page *tombstoneGCProgress) error {
 		case gc.history.IsComparedSince(t.Class, s.Object) &&
 			!gc.history.SeenByAny(t.Class, k).Dominates(s.Object.Context):
 			answer.Stuck++
+			gc.addOrphans(answer, t.Class, s.Object.Context, seen)
 		}
 		return nil
 	}
@@ -264,7 +268,7 @@ type feedTombstoneGCResult struct {
 	// since is the tombstone retention cutoff that the cleanup used (see view.View.RetainedSince).
 	since time.Time
 	// The field kept counts this bucket type's tombstones that had to stay, and stuck counts those that
-	// may stay forever (see ReapAnswer). Both are reported again whenever the cleanup skips the type.
+	// name an orphan (see ReapAnswer). Both are reported again whenever the cleanup skips the type.
 	kept, stuck int
 	// isSkipped says that reap's current pass over the tombstones skips this bucket type.
 	isSkipped bool

@@ -50,7 +50,8 @@ func (s *SlotStatus) Admit(r *Role, from ring.MemberID, m replica.Message) Admis
 	switch m := m.(type) {
 	case replica.BeginMove, replica.TakeSlot, replica.Leftovers, replica.DropLeftovers:
 		return Admitted // checked later, by SlotStatus.BeginMove, SlotStatus.TakeSlot and so on
-	case replica.BuildIndexes, replica.SweepIndexes, replica.ClearType, replica.Unsettled:
+	case replica.BuildIndexes, replica.SweepIndexes, replica.ClearType, replica.Unsettled, replica.FindStrays,
+		replica.Salvaging:
 		return Admitted // these work on stored objects, which even a non-owner may have
 	case replica.Store, replica.Coordinate:
 		isWrite = true
@@ -110,7 +111,7 @@ func isRepairOrMove(m replica.Message) bool {
 		replica.Transfer, replica.CompleteMove, replica.ScanObjects, replica.Fence,
 		replica.Restore, replica.CheckTree, replica.CheckHashes, replica.VerifyRecords,
 		replica.ChangedKeys, replica.ScanVersions, replica.FenceStatus, replica.LossStatus,
-		replica.Suspects, replica.AcceptLoss:
+		replica.Suspects, replica.AcceptLoss, replica.TrimTrees:
 		return true
 	}
 	return false

@@ -39,16 +39,20 @@ func (o *ownership) checkNoSurplus(items []replica.Item) error {
 
 // surplus answers whether the vnode stores keys for which it is not among the first n owners.
 func (p *partition) surplus() error {
-	var answer replica.SurplusAnswer
-	for _, name := range p.ownership.surplusTypes() {
-		found, err := p.batch.HasAny(storage.TypeRange(uint32(p.id), []byte(name)))
-		if err != nil {
-			return err
-		}
-		answer.Any = answer.Any || found
+	found, err := p.hasSurplus()
+	if err == nil {
+		p.answerAfterAll(replica.SurplusAnswer{Any: found})
 	}
-	p.answerAfterAll(answer)
-	return nil
+	return err
+}
+
+func (p *partition) hasSurplus() (bool, error) {
+	for _, name := range p.ownership.surplusTypes() {
+		if found, err := p.batch.HasAny(storage.TypeRange(uint32(p.id), []byte(name))); found || err != nil {
+			return found, err
+		}
+	}
+	return false, nil
 }
 
 // dropSurplus removes the keys for which the vnode is not among the first n owners. Their entries

@@ -36,6 +36,10 @@ const release09 Capability = "w12"
 const (
 	// CapabilityHandlerIDs means that a member gives each handler of a service its own request id.
 	CapabilityHandlerIDs = release09
+	// CapabilityOrphans means that a member answers replica.FindStrays, and that its salvage heeds marks.
+	CapabilityOrphans = release09
+	// CapabilityTrimTrees means that a member answers replica.TrimTrees.
+	CapabilityTrimTrees = release09
 	// capabilityWindowRaises means that a member can read State.WindowRaises and Command.WindowRaisedAt.
 	capabilityWindowRaises = release09
 	// capabilityRevocations means that a member ends certificates with their users and members, and grants

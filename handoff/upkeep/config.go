@@ -58,6 +58,9 @@ type Pace struct {
 	Backlog time.Duration
 	// Reap is the maximum duration of one tombstone garbage collection pass over all partitions.
 	Reap time.Duration
+	// Orphans is how long the first owner waits before it gives up an orphan. It has to be longer than a
+	// message with an earlier write of the orphan's actor may be in flight.
+	Orphans time.Duration
 	// Sweep is the average pause between two searches for expired values.
 	Sweep time.Duration
 }
@@ -89,6 +92,7 @@ func DefaultConfig() Config {
 			Stuck:    30 * time.Second,
 			Restore:  5 * time.Second,
 			Reap:     time.Minute,
+			Orphans:  15 * time.Second,
 			Sweep:    time.Minute,
 		},
 		Pages: Pages{Reap: 256, Check: 512, Sweep: 256, SweepFailures: 1024},

@@ -16,6 +16,7 @@ func ForVnodes(clusterState *state.State, self ring.MemberID) vnode.Installed {
 	return vnode.Installed{
 		Ring:           clusterState.Ring,
 		Moves:          movesByPartition(clusterState),
+		Members:        hashOfMembers(clusterState),
 		Leaving:        clusterState.Members[self].Leaving,
 		BucketTypes:    clusterState.BucketTypes,
 		HintBytesMax:   s.HintBytesMax,

@@ -67,6 +67,7 @@ func New(c Config) *Machine {
 	m.corruption.records = make(map[recordKey]*pendingRestore)
 	m.reaping.running = make(map[ring.PartitionID]bool)
 	m.reaping.kept = make(map[ring.PartitionID]replica.ReapAnswer)
+	m.reaping.orphans = make(map[ring.PartitionID]*orphanSet)
 	m.settling.watched = make(map[ring.PartitionID]replica.Key)
 	m.indexing.pending = make(map[ring.PartitionID]bool)
 	m.emptied.buckets = make(map[recordKey]bool)

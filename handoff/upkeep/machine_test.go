@@ -154,6 +154,6 @@ func TestInstalled(t *testing.T) {
 	s.Settings = state.Settings{HintBytesMax: 1, OnceWindow: 2, OnceIDsMax: 3, OnceRecordsMax: 4}
 	h.want("installed", ForVnodes(s, self), vnode.Installed{
 		Ring: s.Ring, Moves: map[ring.PartitionID]replica.Move{3: s.Moves[0], 4: s.Moves[2]}, Leaving: true,
-		BucketTypes: s.BucketTypes, HintBytesMax: 1, OnceWindow: 2, OnceIDsMax: 3, OnceRecordsMax: 4,
+		BucketTypes: s.BucketTypes, HintBytesMax: 1, OnceWindow: 2, OnceIDsMax: 3, OnceRecordsMax: 4, Members: hashOfMembers(s),
 	})
 }

@@ -155,7 +155,7 @@ func (m *Machine) endWork(number uint64, finished bool) {
 func (m *Machine) handOver(move replica.Move) {
 	op := handoff.NewMove(handoff.MoveConfig{
 		Move: move, Replicas: m.ring().Replicas(), FirstReplicas: m.ring().FirstReplicas(), Leaves: m.leaves(),
-		Sending: m.config.Sending,
+		Sending: m.config.Sending, MayTrim: m.clusterState().Members[move.To].Has(state.CapabilityTrimTrees),
 	})
 	m.transfer(move.Partition, op, func(err error) {
 		m.former.acknowledgements[move.Partition] = op.Receipt()

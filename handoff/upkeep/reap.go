@@ -16,7 +16,8 @@ type tombstoneGCState struct {
 	running map[ring.PartitionID]bool
 	reaped  int64 // tombstones removed since the process started
 	// kept holds, for each partition, the number of tombstones that its last search could not remove.
-	kept map[ring.PartitionID]replica.ReapAnswer
+	kept    map[ring.PartitionID]replica.ReapAnswer
+	orphans map[ring.PartitionID]*orphanSet
 }
 
 // deletesPerSearch is how many concurrent deletions of expired keys one tombstone GC search can
@@ -69,6 +70,7 @@ func (m *Machine) reap(p ring.PartitionID, question replica.Reap, total replica.
 		m.reaping.reaped += int64(a.Reaped)
 		total.Kept += a.Kept
 		total.Stuck += a.Stuck
+		m.noteOrphans(p, a.Orphans)
 		m.foldCounters(p, a.Uncompared, func() {
 			if !a.Done {
 				question.Started, question.After = true, a.Last
@@ -78,6 +80,7 @@ func (m *Machine) reap(p ring.PartitionID, question replica.Reap, total replica.
 			}
 			m.reaping.kept[p] = total
 			delete(m.reaping.running, p)
+			m.giveUpOrphans(p)
 			m.startReaping()
 		})
 	})

@@ -21,7 +21,7 @@ type Status struct {
 	// gone without a successful anti-entropy session.
 	OldestCompare time.Duration
 	// Tombstones is how many tombstones are still needed, because some owner may not have seen the
-	// deletion. Stuck counts those that may stay forever, because their causal context includes a write
+	// deletion. Stuck counts those that stay longer, because their causal context includes a write
 	// that no owner has recorded as merged (see replica.ReapAnswer).
 	Tombstones, Stuck int
 	// ExpiryLag is for how long sweeps have been working, or retrying, without deleting all expired keys.

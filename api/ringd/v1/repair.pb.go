@@ -1234,7 +1234,7 @@ type TransfersResponse_Reaping struct {
 	Reaped uint64 `protobuf:"varint,1,opt,name=reaped,proto3" json:"reaped,omitempty"`
 	// kept is how many tombstones have to stay now, because some owner may not have seen the deletion.
 	Kept uint64 `protobuf:"varint,2,opt,name=kept,proto3" json:"kept,omitempty"`
-	// stuck is how many of these name a write that was lost before any other owner had seen it. They stay for ever.
+	// stuck is how many of these name a write that was lost before any other owner had seen it. They stay longer.
 	Stuck         uint64 `protobuf:"varint,3,opt,name=stuck,proto3" json:"stuck,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

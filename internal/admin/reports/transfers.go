@@ -86,7 +86,7 @@ type ReapTotals struct {
 	Reaped int64
 	// Kept counts tombstones that have to stay, because some owner may not have seen the deletion.
 	Kept int
-	// Stuck counts the kept tombstones that may stay forever. The version vector of each includes a
+	// Stuck counts the kept tombstones that stay longer. The version vector of each includes a
 	// write that no owner has recorded as merged, such as one that its coordinator lost in a crash.
 	Stuck int
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -41,10 +42,12 @@ type salvageJob struct {
 	store  storage.Reader
 	report func(reports.SalvageProgress)
 	// writesStrictKeys says to restore strict (linearizable) keys that the cluster lacks. If false,
-	// they are only counted.
+	// they are only counted. The same holds for values in doubt (see salvage_orphans.go).
 	writesStrictKeys bool
 	// decided has the states that joint writes have decided, and that the store lacks at their keys.
 	decided map[replica.Key]replica.JointState
+	// salt turns an actor into a new one of the same class.
+	salt causal.Actor
 
 	mu struct {
 		sync.Mutex
@@ -84,6 +87,7 @@ func (mr *Runner) Salvage(
 	defer store.Close()
 	event.SalvageBegun.Report(mr.log, "directory", directory, "member", old.Name(), "id", old.ID())
 	s := &salvageJob{runner: mr, old: old, store: store, report: report, writesStrictKeys: writesStrictKeys}
+	s.salt = causal.Actor(rand.Uint64() << 8)
 	s.count(func(p *reports.SalvageProgress) {
 		p.Member = old.ID()
 		p.Name = old.Name()
@@ -215,6 +219,7 @@ func (s *salvageJob) page(ctx context.Context, p ring.PartitionID, items []repli
 		}
 	})
 	for n, of := range byN {
+		of = s.withoutDoubts(ctx, p, of)
 		var owners sync.WaitGroup
 		var mu sync.Mutex
 		left := make(map[int]bool) // indexes of the objects that could not be delivered to at least one replica slot

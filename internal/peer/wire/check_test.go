@@ -23,6 +23,8 @@ func TestUnsendableExchange(t *testing.T) {
 		replica.HintCountAnswer{},
 		replica.Reap{},
 		replica.ReapAnswer{},
+		replica.Salvaging{},
+		replica.SalvagingAnswer{},
 		replica.Expired{},
 		replica.ExpiredAnswer{},
 		replica.Unsettled{},

@@ -46,7 +46,7 @@ func genCursor(t *rapid.T) (bool, replica.Key) {
 	return false, replica.Key{}
 }
 
-const exchangeKinds = 22
+const exchangeKinds = 26
 
 func genItem(t *rapid.T) replica.Item {
 	return replica.Item{Key: genKey(t), Object: rapid.SliceOfN(rapid.Byte(), 1, 20).Draw(t, "object")}
@@ -122,6 +122,14 @@ func genExchange(t *rapid.T, kind int) replica.Message {
 		return a
 	case 20:
 		return replica.CompleteMove{Move: genMove(t), Incarnation: genNumber(t)}
+	case 21:
+		return replica.TrimTrees{After: genKey(t)}
+	case 22:
+		return replica.TrimTreesAnswer{Next: genKey(t)}
+	case 23:
+		return replica.FindStrays{Members: genNumber(t)}
+	case 24:
+		return replica.FindStraysAnswer{Any: rapid.Bool().Draw(t, "any")}
 	}
 	return replica.CompleteMoveAnswer{}
 }

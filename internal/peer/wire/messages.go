@@ -241,4 +241,14 @@ var descriptors = []Descriptor{
 		check:   on(checkCompleteMove),
 	},
 	{codec: empty[replica.CompleteMoveAnswer, peerpb.CompleteMoveAnswer]()},
+
+	// Tombstones.
+	{
+		codec:   generated(sizeOfTrimTrees, packTrimTrees, unpackTrimTrees),
+		answers: oneOf(replica.TrimTreesAnswer{}),
+		bulk:    true,
+	},
+	{codec: generated(sizeOfTrimTreesAnswer, packTrimTreesAnswer, unpackTrimTreesAnswer)},
+	{codec: generated(noBytes, packFindStrays, unpackFindStrays), answers: oneOf(replica.FindStraysAnswer{}), bulk: true},
+	{codec: generated(noBytes, packFindStraysAnswer, unpackFindStraysAnswer)},
 }

@@ -25,13 +25,17 @@ func salvageCommand(ctl *cli.Session) *cobra.Command {
 on the host of the member at --addr, which sends each key in it to the key's owners.
 Values that the owners know change nothing, deleted values stay deleted, and
 concurrent values become siblings. An owner that can't be reached gets the data
-later, as a hint. DIR is only read.
+later, as a hint, if any owner of the partition answers. DIR is only read.
 
 Strict keys are left alone: salvage only counts those that have a value in DIR and
 none in the cluster. With --strict-keys it writes each such value, unless it has
 expired. The value gets a new version, and keeps its content type, metadata and
 expiry. This can bring back a key that was deleted since, such as a released lock.
 A strict key that has a value in the cluster is never changed.
+
+Once the cluster has removed stuck tombstones of DIR's member, it can't tell that
+member's lost values from deleted ones. They are then left too, unless --strict-keys
+is given.
 
 The exit code is 1 if records are corrupt or could not be delivered. Run the command
 again to deliver the rest. It is also 1 if strict keys without a value in the cluster
