@@ -102,6 +102,17 @@ var repairs = []Plant{
 		Tested:    &Tested{Package: "./vnode", Test: "TestPagesOfIndexes"},
 	},
 	{
+		Name:    "orphans-given-up-despite-hints",
+		Mistake: "the first owner gives an orphan up while a member has hints, so the actor's earlier writes in these hints count as deleted",
+		Edits: []Edit{{
+			File: "vnode/reap_orphans.go",
+			Old:  "hasHints := slices.Max(totals.Count) > 0",
+			New:  "hasHints := slices.Max(totals.Count) < 0",
+		}},
+		Simulated: &Simulated{Soon: true, Seed: 2, Violations: []string{"which was acknowledged or read"}},
+		Tested:    &Tested{Package: "./vnode", Test: "TestStraysAreFound"},
+	},
+	{
 		Name:    "damaged-hint-totals-are-believed",
 		Mistake: "a fallback believes a damaged count of its hints, so it never delivers them or never leaves",
 		Edits: []Edit{{

@@ -18,6 +18,7 @@
 //     (leases.go), and new bucket types of every n, with batches and slow readers (tables.go);
 //   - keys with one writer, whose writes don't name what they replace (single_writer.go), and
 //     buckets that are dropped (drops.go);
+//   - writes that only a hint has, while the owners give up their actor (tombstones.go);
 //   - an owner that has missed many changes, and is read before any repair (stale_owner.go);
 //   - strict keys (strict.go), with faults that aim at their leaders (strict_faults.go), and
 //     transactions over these keys (transactions.go), whose coordinators run as coroutines
@@ -33,7 +34,7 @@
 //
 // Checks compare what clients saw with what ringd promises (checker.go, audit.go). They also look
 // at the disks: whenever a member drops data (redundancy.go), and after the faults have ended
-// (unattended.go). The history of each strict key must be linearizable (strict_history.go), and its
+// (unattended.go), when no tombstone may be left (tombstones.go). The history of each strict key must be linearizable (strict_history.go), and its
 // owners must agree in the end (strict_final.go). One order must fit all keys of transactions
 // (transaction_order.go), and no ledger may be left. The reader of a feed must be told the states
 // of each key in order, and its final state in the end.
@@ -50,6 +51,7 @@
 //     had must survive. Of a single member, it puts back only copies that another can detect, and
 //     it has a corrupt disk read once;
 //   - after a recovery that went back, only the final state is judged, and no bucket is dropped;
+//   - a site keeps the tombstones of writes that no seen vector covers;
 //   - a site with one replica may lose the writes that it has not passed on, and so may a site that is put back;
 //   - a strict write may be lost if a promotion, a new link or "site follow" has said so.
 //

@@ -173,21 +173,13 @@ func (w *world) finalFeeds() {
 	}
 }
 
-// checkForgotten checks that a type's tombstones in p were reaped. It tolerates only stuck
-// tombstones, whose context has a dot that the owner's seen vector never covers.
+// checkForgotten checks that a type's tombstones in p were reaped.
 func (w *world) checkForgotten(typeName string, p ring.PartitionID) {
 	for _, m := range w.serving() {
 		for k, o := range m.objects(p) {
-			if k.Type != typeName || o.Live() {
-				continue
+			if k.Type == typeName && !o.Live() {
+				w.check.violateKey(k.Key, "%s has not forgotten the deletion, long after the feed's retention", m.name)
 			}
-			m.askVnode(p, false, replica.Read{Key: k}, func(answer replica.Message) {
-				if a, ok := answer.(replica.ReadAnswer); !ok || o.IsRegister() || a.Seen.Dominates(o.Context) {
-					w.check.violateKey(k.Key, "%s has not forgotten the deletion, long after the feed's retention",
-						m.name)
-				}
-			})
 		}
 	}
-	w.drain()
 }

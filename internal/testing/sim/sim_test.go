@@ -49,6 +49,7 @@ var (
 		"request that waited for a reader", "request that waited behind another for a reader", "message of a move that waited for a reader",
 		"new key written in a bundle", "new key written in a bundle with if_absent", "put left out of a bundle", "loaded key deleted",
 		"write of a single writer: plain", "write of a single writer: newest", "write of a single writer: registers", "write resent",
+		"orphans: marked or covered", "orphans: strays found", "no tombstone left after a lost disk and deletions",
 		"table ingested", "trees: page with its objects", "message of a move gathered", "message of a rebuild gathered",
 	}
 	wanted = []string{

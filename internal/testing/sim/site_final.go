@@ -105,7 +105,7 @@ func withoutFolded(objects iter.Seq2[replica.Key, causal.Object]) iter.Seq2[repl
 
 // needlessTombstone describes a deleted key that an owner still stores, or returns "". It passes
 // over a key with a dot that no seen vector covers, because its coordinator lost it in a crash:
-// such a tombstone is stuck in a single cluster too.
+// the owners don't give up a write that another site may have.
 func (f *federation) needlessTombstone() string {
 	var seen causal.Vector
 	for m, p := range f.owners() {

@@ -180,6 +180,11 @@ func (w *world) settle() {
 	w.verifyLedgers()
 	w.awaitRepair()
 	w.awaitReaders()
+	w.stopWork()
+}
+
+// stopWork waits until no work is pending, and lets members begin no more.
+func (w *world) stopWork() {
 	w.await(100*time.Millisecond, w.unsettled)
 	w.settled = true
 	w.drain()

@@ -40,10 +40,14 @@ func (m *member) upkeepConfig() upkeep.Config {
 		Stuck:    time.Second,
 		Restore:  300 * time.Millisecond,
 		Reap:     5 * time.Second,
+		Orphans:  5 * time.Second,
 		Sweep:    2 * time.Second,
 	}
 	if m.w.config.Workloads.HasOnlyStrict() {
 		c.Pace.Reap = 1500 * time.Millisecond // forgetting a strict key takes three turns
+	}
+	if m.w.hurriesOrphans() {
+		c.Pace.Reap, c.Pace.Orphans = time.Second, 2*opTimeout
 	}
 	c.Pages = m.w.limits.pages
 	c.Scrub = &m.scrub
@@ -54,6 +58,11 @@ func (m *member) upkeepConfig() upkeep.Config {
 func (m *member) runUpkeep() {
 	m.upkeep, m.waiter = upkeep.New(m.upkeepConfig()), new(txn.Waiter)
 	m.handing = make(map[ring.PartitionID]bool)
+	m.keepLooking()
+}
+
+// keepLooking sends the upkeep machine a Look from time to time, until the world is settled.
+func (m *member) keepLooking() {
 	every := upkeepEvery
 	if m.w.config.Workloads == ManyMembers {
 		every *= 6 // each look asks about every other member
@@ -112,6 +121,12 @@ func (m *member) carryOut(a upkeep.Action) {
 			answered = true
 			answer, _ := e.(replica.Answer)
 			m.noteAnswer(do.Partition, answer.Message)
+			if a, ok := answer.Message.(replica.FindStraysAnswer); ok && a.Any {
+				m.reach("orphans: strays found")
+			}
+			if _, ok := answer.Message.(replica.AddSeenAnswer); ok {
+				m.reach("orphans: marked or covered")
+			}
 			m.decide(upkeep.Done{ID: a.ID, Answer: answer.Message})
 		}
 		m.ask(replica.Envelope{
@@ -122,6 +137,10 @@ func (m *member) carryOut(a upkeep.Action) {
 	case upkeep.Transfer:
 		if _, ok := do.Op.(*handoff.Move); ok {
 			m.handing[do.Partition] = true
+		}
+		if _, ok := do.Op.(*handoff.Delivery); ok && m.w.hurriesOrphans() && !m.w.healed {
+			failed(replica.Errorf(replica.KindUnavailable, "the hints are held back"))
+			return
 		}
 		m.transferAt(do.Epoch, do.Partition, do.Op, func(failure *replica.Error) {
 			m.noteTransfer(do.Partition, do.Op, failure)

@@ -228,6 +228,9 @@ func Run(config Config) (Report, error) {
 		w.runDropWorkloads()
 		w.runLoader()
 	}
+	if w.hurriesOrphans() {
+		w.runStrays()
+	}
 	w.runStrict()
 	w.runFeeds()
 	for w.clients > 0 || w.now.Before(begin.Add(config.Length)) {
@@ -245,6 +248,7 @@ func Run(config Config) (Report, error) {
 	w.useStrictKeys()
 	w.outliveRetention()
 	w.forget()
+	w.awaitNoTombstones()
 	w.finalFeeds()
 	w.finalStrict()
 	w.check.final()
