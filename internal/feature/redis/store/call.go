@@ -32,7 +32,7 @@ type Call struct {
 	// because it holds its locks throughout, and may wait for a key that only one of them needs.
 	IsJoined bool
 	// GivesWay is set if the requests are joined only to save time. The call is then aborted where it would
-	// have to wait for other transactions, or to take locks for reads.
+	// have to wait for other transactions or a backup, or to take locks for reads.
 	GivesWay bool
 	// TakesNoLocks is set with GivesWay if the requests are too few to gain from a locking transaction. The
 	// call is then aborted unless a joint write commits it.

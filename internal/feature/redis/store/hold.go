@@ -13,9 +13,10 @@ import (
 var errHeld = errors.New("locking keys: a backup has paused transactions across hash tags")
 
 // WritesAcrossKeysets reports whether the call may write, and declares keys in several keysets (that
-// is, with different hash tags or databases).
+// is, with different hash tags or databases). It is false for a call that gives way, whose requests
+// need not wait for a backup, because they can run singly.
 func (c *Call) WritesAcrossKeysets() bool {
-	if !c.MayWrite() || !c.plan.isSpread {
+	if !c.MayWrite() || !c.plan.isSpread || c.GivesWay {
 		return false
 	}
 	return c.plan.only == nil || !c.plan.only.Blocks() // a blocking command usually needs only its first key

@@ -196,6 +196,13 @@ func TestAJointWriteKeepsLocksQuotasAndHolds(t *testing.T) {
 		c.equal("during a backup", c.carryOut(gateway, held), "2 2")
 		c.equal("it has waited", time.Since(began) >= hold.For, true)
 
+		pipeline := c.clientThatGivesWay(countBoth).call
+		pipeline.Hold = new(hold.Gate)
+		pipeline.HeldFor = hold.For
+		pipeline.Hold.Begin()
+		c.equal("a pipeline waits before its admission", pipeline.WritesAcrossKeysets(), false)
+		c.equal("a pipeline during a backup", c.carryOut(gateway, pipeline), "aborted")
+
 		c.isOverQuota.Store(true)
 		c.expectWords("mset x 1 y 1", "used up")
 		c.expect("del a b", "2")

@@ -56,7 +56,8 @@ func (p *activeCall) transactIfFree(keys []command.Key) (keyset.Result, error) {
 	s := p.store
 	running := s.givingWay.Add(1)
 	defer s.givingWay.Add(-1)
-	if !p.call.MayWrite() || p.call.TakesNoLocks || running > givingWayMax || s.keyQueues.InUse(keys) > 0 {
+	wouldWait := s.keyQueues.InUse(keys) > 0 || p.gate().IsHeld()
+	if !p.call.MayWrite() || p.call.TakesNoLocks || running > givingWayMax || wouldWait {
 		return keyset.Result{Outcome: keyset.Aborted}, nil
 	}
 	result, err := p.transactWithLocks(keys)
