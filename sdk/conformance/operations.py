@@ -41,6 +41,15 @@ class Operations(Case):
             bucket.delete(key)
         self.assertEqual(list(bucket.keys()), [])
 
+    def test_dots_make_no_path_segment(self) -> None:
+        self.network.plan("PUT")
+        self.bucket().put("..", 1)
+        self.assertEqual(len(self.network.seen("PUT .*/keys/%2E%2E")), 1)
+
+    def test_lone_large_negative_integer_keeps_its_digits(self) -> None:
+        self.bucket().put("k", [-LARGE])
+        self.assertEqual(self.bucket().get("k"), [-LARGE])
+
     def test_missing_key_is_no_error_but_missing_type_is(self) -> None:
         self.assertIsNone(self.bucket().get("k"))
         self.bucket().delete("k")

@@ -1,6 +1,7 @@
 """Runs the conformance cases with each library, and tests what only one of them has."""
 
 import asyncio
+import enum
 import gc
 import inspect
 import json
@@ -79,6 +80,13 @@ class Python(suite.Conformance):
         db = mock.create_autospec(ringd.AsyncClient, instance=True)
         db.transaction.return_value = 1
         self.assertEqual(asyncio.run(db.transaction(print)), 1)
+
+    def test_enum_names_a_key_by_its_value(self) -> None:
+        class Name(str, enum.Enum):
+            ALICE = "alice"
+
+        self.bucket().put(Name.ALICE, 1)
+        self.assertEqual(list(self.bucket().keys()), ["alice"])
 
     def test_decimal_keeps_its_digits(self) -> None:
         bucket = self.bucket("strict")

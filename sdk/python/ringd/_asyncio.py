@@ -19,7 +19,7 @@ class _LoopPool(Pool):
     """The connections of one event loop, the limit on those in use, and the background work."""
 
     def __init__(self, tls: TlsFiles, size: int, background: "_Background") -> None:
-        super().__init__(_Connection, tls, size)
+        super().__init__(lambda has_tls: _Connection() if has_tls else _BufferedConnection(), tls, size)
         self.background = background
         self.slots: defaultdict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(size))  # by origin
 
@@ -177,14 +177,13 @@ async def _complete(io: Io[T]) -> T:
         return cast(T, end.value)
 
 
-class _Connection(asyncio.BufferedProtocol):
+class _Connection(asyncio.Protocol):
     """See _http.Connection. asyncio's streams would not do: one that is freed after a fork stops the parent's reads."""
 
     _transport: asyncio.Transport
 
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
-        self._buffer = memoryview(bytearray(CHUNK_BYTES))  # without it, asyncio maps new memory for each read
         self._unread = b""
         self._is_congested = False
         self._has_ended = False
@@ -229,11 +228,8 @@ class _Connection(asyncio.BufferedProtocol):
         if hasattr(self, "_transport") and not self._has_ended and not self._loop.is_closed():
             self._transport.abort()
 
-    def get_buffer(self, sizehint: int) -> memoryview:
-        return self._buffer
-
-    def buffer_updated(self, nbytes: int) -> None:
-        self._unread += self._buffer[:nbytes]
+    def data_received(self, data: bytes | memoryview) -> None:
+        self._unread += data
         if len(self._unread) > UNREAD_BYTES_MAX:
             self._transport.pause_reading()
         self._wake(True)
@@ -262,3 +258,18 @@ class _Connection(asyncio.BufferedProtocol):
     def _wake(self, is_event: bool) -> None:
         if self._waiter and not self._waiter.done():
             self._waiter.set_result(is_event)
+
+
+class _BufferedConnection(_Connection, asyncio.BufferedProtocol):
+    """Keeps asyncio from mapping new memory for each read. It does not suit TLS, which fills the buffer only once
+    after the peer has closed."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._buffer = memoryview(bytearray(CHUNK_BYTES))
+
+    def get_buffer(self, sizehint: int) -> memoryview:
+        return self._buffer
+
+    def buffer_updated(self, nbytes: int) -> None:
+        self.data_received(self._buffer[:nbytes])

@@ -49,7 +49,7 @@ class Blocking:
             raise RuntimeError("the client is closed")
         process = os.getpid()
         if process not in self._pools:
-            pool = Pool(_Connection, self._tls, self._pool_size)
+            pool = Pool(lambda _: _Connection(), self._tls, self._pool_size)
             if self._pools.setdefault(process, pool) is pool:
                 with suppress(RuntimeError):  # no thread starts while the interpreter exits
                     self._stops[process] = self.spawn(self._background())

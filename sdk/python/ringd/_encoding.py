@@ -83,7 +83,7 @@ def text_field(document: Mapping[str, Any], name: str) -> str:
 
 def escape(name: Key) -> str:
     """Percent-encodes a name. That includes dots, because a proxy may remove the path segments "." and ".."."""
-    if isinstance(name, str) and NEEDS_NO_ESCAPE.fullmatch(name):
+    if type(name) is str and NEEDS_NO_ESCAPE.fullmatch(name):  # a subclass, such as an Enum, may format itself otherwise
         return name
     return quote(to_bytes(name), safe="").replace(".", "%2E")
 

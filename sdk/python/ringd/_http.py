@@ -118,7 +118,8 @@ class Pool:
     Threads share only deques, whose appends and pops are atomic. So there is no lock that a fork could leave locked.
     """
 
-    def __init__(self, new_connection: Callable[[], Connection], tls: TlsFiles, size: int) -> None:
+    def __init__(self, new_connection: Callable[[bool], Connection], tls: TlsFiles, size: int) -> None:
+        """new_connection is told whether the connection will use TLS."""
         self._new_connection = new_connection
         self._tls = tls
         self._size = size
@@ -164,7 +165,7 @@ class Pool:
         self._close_expired(time.monotonic())
         member = send.member
         member.is_foreign = False
-        connection = self._new_connection()
+        connection = self._new_connection(member.has_tls)
         try:
             tls = self._tls.context(checks_host=not member.name) if member.has_tls else None
             yield connection.open(member.host, member.port, tls, wait_max(send))
