@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/internal/feature/txn/queue"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/joint"
 	"github.com/ringd/ringd/replica/txn"
 )
 
@@ -38,10 +39,15 @@ func (s *Store) run(a *incomingBatch) {
 	case len(a.batch.Steps) > 0:
 		s.spawn(func() { s.coordinate(a) })
 	default:
-		if _, isYielded := s.yielded.LoadOrStore(id, nil); !isYielded {
-			time.AfterFunc(yieldFor, func() { s.yielded.Delete(id) })
-		}
+		s.yield(id)
 		a.done(keyset.BatchResult{}, nil)
+	}
+}
+
+// yield keeps a keyset out of joint writes for yieldFor.
+func (s *Store) yield(id keyset.ID) {
+	if _, isYielded := s.yielded.LoadOrStore(id, nil); !isYielded {
+		time.AfterFunc(yieldFor, func() { s.yielded.Delete(id) })
 	}
 }
 
@@ -87,9 +93,10 @@ func declaredKeysets(b *keyset.Batch) []keyset.ID {
 func (s *Store) runJointly(places []*jointPlace) {
 	// As for a runner, the deadline is set before the batches' age is checked.
 	deadline := clock.Now().Add(keyset.WriteWithin)
+	var outcome jointOutcome
 	for try := 1; ; try++ {
 		r := &jointRun{Store: s, places: places, deadline: deadline, memory: newReservation(s.runnersMemory)}
-		outcome := r.try()
+		outcome = r.try()
 		r.memory.Release()
 		if outcome == jointAnswered {
 			return
@@ -101,6 +108,11 @@ func (s *Store) runJointly(places []*jointPlace) {
 	for _, p := range places {
 		p.Item.answer = p.Item.batch.Returned()
 		p.Item.refusal = nil
+		if outcome == jointOvertaken { // the next batches would waste their tries too
+			for _, id := range p.Keys {
+				s.yield(id)
+			}
+		}
 	}
 }
 
@@ -143,6 +155,13 @@ func (r *jointRun) try() jointOutcome {
 		}
 	}
 	r.peek(declared)
+	bytes := 0
+	for _, c := range r.copies {
+		bytes += len(c.found.value)
+	}
+	if bytes > joint.BytesMax {
+		return jointUnsuited
+	}
 	world, err := r.world()
 	if err != nil {
 		return jointUnsuited
