@@ -1,7 +1,6 @@
 package quorum
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -17,33 +16,23 @@ type JointView struct {
 	// Latest returns the member's current cluster state, and must not block.
 	Latest func() *state.State
 	Peers  JointPeers
-	// Pause is shared by all joint writes of the member.
-	Pause *JointPause
 	// Deadline is the clients' deadline.
 	Deadline time.Time
-}
-
-// A JointPause has a coordinator's transactions take locks while no acceptor has room on its disk. Locks
-// are refused at once, and with the reason. Each joint write would leave revocations on the full disks.
-type JointPause struct {
-	until atomic.Int64 // in Unix nanoseconds
-}
-
-// jointPauseFor is how long a JointPause outlasts the last recovery that a full disk has caused.
-const jointPauseFor = time.Second
-
-func (p *JointPause) extend(now time.Time) { p.until.Store(now.Add(jointPauseFor).UnixNano()) }
-
-func (p *JointPause) isOver(now time.Time) bool {
-	left := time.Duration(p.until.Load() - now.UnixNano())
-	return left <= 0 || left > 2*jointPauseFor // the clock was set back
 }
 
 // JointPeers is what a member has found out about the other owners of a joint write.
 type JointPeers interface {
 	Peers
 	liveness.CoordinatorWatcher
+	// SetNoRoomAt records that a joint write is being recovered because an acceptor's disk is full.
+	SetNoRoomAt(time.Time)
+	// NoRoomAt returns the latest such time.
+	NoRoomAt() time.Time
 }
+
+// noRoomPause is how long transactions take locks after JointPeers.NoRoomAt. Locks are refused at once, and
+// with the reason. Each joint write would leave revocations on the full disks.
+const noRoomPause = time.Second
 
 // A JointPlan says where the keys of a joint write are.
 type JointPlan struct {
@@ -77,7 +66,8 @@ func (v *JointView) Plan(now time.Time, keys []replica.Key) (plan JointPlan, ok 
 		plan.keys[i] = replica.JointState{Key: k, Partition: p}
 	}
 	coordinator, acceptors := plan.Owners.Coordinator(), plan.Owners.Acceptors()
-	return plan, v.Pause.isOver(now) && v.isUp(coordinator) && (v.isUp(acceptors[0]) || v.isUp(acceptors[1])) &&
+	hasRoom := !now.Before(v.Peers.NoRoomAt().Add(noRoomPause))
+	return plan, hasRoom && v.isUp(coordinator) && (v.isUp(acceptors[0]) || v.isUp(acceptors[1])) &&
 		v.Peers.CoordinatorHealth(now, coordinator, plan.Owners[:], false) == liveness.Healthy
 }
 

@@ -296,7 +296,7 @@ func (w *jointWrite) revoke(now time.Time, fx *Effects) {
 		w.asked = make([][causal.JointOwners]revocation, len(w.pending.Slots))
 	}
 	if w.hasMetFullDisk {
-		w.view.Pause.extend(now)
+		w.view.Peers.SetNoRoomAt(now)
 	}
 	w.stage = revoking
 	w.checkAt = now.Add(jointTick)

@@ -12,13 +12,17 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-type healthyPeers struct{}
+type healthyPeers struct{ noRoomAt time.Time }
 
-func (healthyPeers) Up(ring.MemberID) bool { return true }
+func (p *healthyPeers) SetNoRoomAt(t time.Time) { p.noRoomAt = t }
 
-func (healthyPeers) Latency(time.Time, ring.MemberID) (mean, p95 time.Duration) { return 0, 0 }
+func (p *healthyPeers) NoRoomAt() time.Time { return p.noRoomAt }
 
-func (healthyPeers) CoordinatorHealth(time.Time, ring.MemberID, []ring.MemberID, bool) liveness.Health {
+func (*healthyPeers) Up(ring.MemberID) bool { return true }
+
+func (*healthyPeers) Latency(time.Time, ring.MemberID) (mean, p95 time.Duration) { return 0, 0 }
+
+func (*healthyPeers) CoordinatorHealth(time.Time, ring.MemberID, []ring.MemberID, bool) liveness.Health {
 	return liveness.Healthy
 }
 
@@ -32,8 +36,7 @@ func beginJointWrite(t *testing.T) (*driver, quorum.JointView, []replica.JointSt
 	v := quorum.JointView{
 		Self:     idOf("c"),
 		Latest:   func() *state.State { return owned },
-		Peers:    healthyPeers{},
-		Pause:    new(quorum.JointPause),
+		Peers:    new(healthyPeers),
 		Deadline: start.Add(time.Minute),
 	}
 	plan, ok := v.Plan(start, jointKeys)

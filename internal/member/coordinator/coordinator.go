@@ -70,7 +70,7 @@ type Coordinator struct {
 	wantsJoints chan struct{}
 	// hasStopped ends the joint writes that are still being recovered.
 	hasStopped atomic.Bool
-	jointPause quorum.JointPause
+	noRoomAt   atomic.Value // a time.Time; see quorum.JointPeers
 
 	fallbackCache atomic.Pointer[fallbackLists] // caches the lists of fallbacks for the current cluster state
 	probeCount    atomic.Uint32                 // counts the calls of ProbeQueues, each of which asks the next partition

@@ -51,7 +51,16 @@ func (c *Coordinator) allowJoints(ctx context.Context) {
 }
 
 func (c *Coordinator) jointView(deadline time.Time) quorum.JointView {
-	return quorum.JointView{Self: c.self, Latest: c.latest, Peers: c, Pause: &c.jointPause, Deadline: deadline}
+	return quorum.JointView{Self: c.self, Latest: c.latest, Peers: c, Deadline: deadline}
+}
+
+// SetNoRoomAt implements quorum.JointPeers.
+func (c *Coordinator) SetNoRoomAt(t time.Time) { c.noRoomAt.Store(t) }
+
+// NoRoomAt implements quorum.JointPeers.
+func (c *Coordinator) NoRoomAt() time.Time {
+	t, _ := c.noRoomAt.Load().(time.Time)
+	return t
 }
 
 func (c *Coordinator) askForJoints() {

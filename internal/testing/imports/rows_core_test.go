@@ -134,7 +134,7 @@ var coreRows = []row{
 	{
 		folder: "replica/joint", pure: true, std: pureBans,
 		why:     "joint holds the rules of transactions in one phase, which quorum and vnode carry out",
-		within:  []string{"ring", "replica/causal", "replica", "replica/register"},
+		within:  []string{"ring", "replica/causal", "replica", "replica/register", "replica/txn"},
 	},
 	{
 		folder: "replica/txn", pure: true, std: pureBans,

@@ -119,7 +119,7 @@ var servingRows = []row{
 		why: "store drives keysets over the strict keys of the member that it is given, and knows neither connections nor grants",
 		within: []string{
 			"internal/feature/redis/command", "internal/feature/redis/keyset", "internal/format/redisdb", "internal/format/resp", "internal/feature/redis/script", "internal/feature/ordered", "replica/txn", "internal/feature/txn/hold", "internal/feature/txn/queue", "internal/feature/txn/turns",
-			"internal/feature/redis/paged", "replica/causal", "replica/crdt", "replica", "replica/register", "ring", "quorum", "quorum/liveness", "cluster/state",
+			"internal/feature/redis/paged", "replica/causal", "replica/crdt", "replica/joint", "replica", "replica/register", "ring", "quorum", "quorum/liveness", "cluster/state",
 			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers", "internal/base/schedule", "internal/base/waves",
 		},
 	},

@@ -159,9 +159,12 @@ func (w *world) jointLeftovers() string {
 }
 
 func (m *member) jointView(deadline time.Time) quorum.JointView {
-	latest := func() *state.State { return m.state }
-	return quorum.JointView{Self: m.id, Latest: latest, Peers: m, Pause: &m.jointPause, Deadline: deadline}
+	return quorum.JointView{Self: m.id, Latest: func() *state.State { return m.state }, Peers: m, Deadline: deadline}
 }
+
+func (m *member) SetNoRoomAt(t time.Time) { m.noRoomAt = t }
+
+func (m *member) NoRoomAt() time.Time { return m.noRoomAt }
 
 func (m *member) launchJoint(op quorum.Op, done func(quorum.Result)) {
 	(&quorumDriver{m: m, incarnation: m.incarnation, op: op, isJoint: true, done: done}).step(replica.Begin{})
