@@ -168,6 +168,9 @@ func (m *member) receive(env replica.Envelope, reply func(replica.Message)) {
 		m.transactForwarded(t, env.Deadline, reply)
 		return
 	}
+	if offer, ok := env.Message.(replica.JointOffer); ok {
+		reply = m.w.checkingAcceptance(offer, reply)
+	}
 	forward, ok := env.Message.(replica.Forward)
 	if !ok {
 		executor := vnode.ExecutorOf(&env, len(m.executors))

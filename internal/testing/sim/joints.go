@@ -119,12 +119,24 @@ func (m *member) mayCrashInJoint() {
 	})
 }
 
+// checkingAcceptance returns a function that checks an acceptor's answer to an offer, and passes it to reply.
+func (w *world) checkingAcceptance(offer replica.JointOffer, reply func(replica.Message)) func(replica.Message) {
+	return func(answer replica.Message) {
+		if _, isAccepted := answer.(replica.Accepted); isAccepted {
+			for _, state := range offer.States {
+				w.strictKey(state.Key).checkAccepted(state.Object)
+			}
+		}
+		reply(answer)
+	}
+}
+
 // observeJoint checks and counts a message of a joint write.
 func (m *member) observeJoint(s replica.Send) {
 	switch message := s.Message.(type) {
 	case replica.JointOffer:
 		for _, state := range message.States {
-			m.w.strictKey(state.Key).checkProposal(state.Object)
+			m.w.strictKey(state.Key).checkOffer(state.Object)
 		}
 		m.mayCrashInJoint()
 	case replica.PendingJoint:

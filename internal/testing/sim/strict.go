@@ -28,6 +28,8 @@ type strictKey struct {
 	calls []*strictCall
 	// proposals has, for each ballot, the state that was proposed with it.
 	proposals map[causal.Ballot]proposal
+	// isOnlyOffered has the ballots of joint writes that no owner is known to have accepted.
+	isOnlyOffered map[causal.Ballot]bool
 	// isExempt is true from a recovery that went back to former owners of the key until the cluster has settled.
 	isExempt bool
 	// restsUntil is the time before which clients don't choose the key.
@@ -59,11 +61,12 @@ func (w *world) pickStrictKeys() {
 
 func (w *world) addStrictKey(key replica.Key, n int) *strictKey {
 	k := &strictKey{
-		w:         w,
-		n:         n,
-		key:       key,
-		proposals: make(map[causal.Ballot]proposal),
-		hasRecord: make(map[*member]bool),
+		w:             w,
+		n:             n,
+		key:           key,
+		proposals:     make(map[causal.Ballot]proposal),
+		isOnlyOffered: make(map[causal.Ballot]bool),
+		hasRecord:     make(map[*member]bool),
 	}
 	w.strictKeys = append(w.strictKeys, k)
 	return k

@@ -177,12 +177,31 @@ func (k *strictKey) checkProposal(encoded []byte) {
 	p := proposal{string(s.Value), s.State.Version, s.State.Leader}
 	before, isUsed := k.proposals[ballot]
 	switch {
-	case isUsed && before != p:
+	case isUsed && before != p && !(k.isOnlyOffered[ballot] && before.leader != p.leader):
 		k.violate("ballot %#x names two states, %q and %q", ballot, before.value, p.value)
 	case !isUsed && s.Tombstone && p.version == ballot && s.Request == (causal.RequestID{}):
 		k.w.reach("strict: value expired")
 	}
 	k.proposals[ballot] = p
+	delete(k.isOnlyOffered, ballot)
+}
+
+// checkOffer is like checkProposal, for a joint write's offer. That has had no campaign. So if its coordinator
+// loses its data before any owner has accepted it, nobody knows of the ballot, and a successor may use it.
+func (k *strictKey) checkOffer(encoded []byte) {
+	o, _ := causal.DecodeObject(encoded)
+	ballot := o.Ballots().Accepted
+	_, isUsed := k.proposals[ballot]
+	isOnlyOffered := !isUsed || k.isOnlyOffered[ballot]
+	k.checkProposal(encoded)
+	k.isOnlyOffered[ballot] = isOnlyOffered
+}
+
+// checkAccepted checks that no other state has got the ballot of an offer that an owner accepts.
+func (k *strictKey) checkAccepted(encoded []byte) {
+	o, _ := causal.DecodeObject(encoded)
+	delete(k.isOnlyOffered, o.Ballots().Accepted)
+	k.checkProposal(encoded)
 }
 
 func (k *strictKey) violate(format string, args ...any) {
