@@ -186,9 +186,15 @@ func (q *Queued) leadReaders(readers Queue, p *Place) {
 func (q *Queued) write(p *Place) (Result, error) {
 	t := q.transaction
 	writers, _ := q.member.Queues()
-	until := StartBy(t.Now(), p.Deadline)
+	startBy := StartBy(t.Now(), p.Deadline)
+	until := func(status queue.Status) time.Time {
+		if status == queue.Following && q.isJoint() {
+			return p.Deadline // if it left the joint write, its outcome would be unknown
+		}
+		return startBy
+	}
 	for {
-		switch status := writers.Await(p, func(queue.Status) time.Time { return until }); {
+		switch status := writers.Await(p, until); {
 		case status == queue.Done && q.answer != nil:
 			return q.answer.result, q.answer.err
 		case status == queue.Done:
