@@ -63,6 +63,9 @@ func TestBucketDeletePrefix(t *testing.T) {
 	if doc := parse(t, s.ok("bucket", "delete", "Yg==", "--base64", "--yes", "--prefix", "azAwMg==", "-o", "json")); doc["deleted"] != 10.0 || doc["complete"] != true {
 		t.Errorf("in base64: %v", doc)
 	}
+	if _, _, notes := s.run("bucket", "delete", "b", "--yes", "--prefix", "x"); !strings.Contains(notes, "no such keys") {
+		t.Errorf("without a matching key, it said %q", notes)
+	}
 	s.terminal, s.in = true, strings.NewReader("n\n")
 	if _, _, asked := s.run("bucket", "delete", "b", "--prefix", "k"); !strings.Contains(asked, "Delete the keys with the prefix k of bucket b ") {
 		t.Errorf("it asked\n%s", asked)

@@ -139,6 +139,10 @@ func runBucketDelete(ctl *cli.Session, cmd *cobra.Command, f bucketDeleteFlags, 
 		}, config)
 	}
 	config.Progress.Close()
+	if report.Stopped == nil && report.Deleted+report.Kept+report.Gone+report.Failed == 0 {
+		ctl.Note(fmt.Sprintf("no such keys were found in the bucket type %s: \"ringctl buckets --all-types\" lists the buckets that have keys",
+			f.key.BucketType))
+	}
 	return reportDeleted(ctl, bucket, report)
 }
 
