@@ -67,6 +67,8 @@ type givingUp struct {
 	set       *orphanSet
 	// incarnation is that of the member's vnode before the mark. The vnode takes nothing from an earlier one.
 	incarnation uint64
+	// seen is the vnode's seen vector before the mark.
+	seen causal.Vector
 }
 
 func (g *givingUp) run(steps ...func(then func(ok bool))) {
@@ -87,6 +89,7 @@ func (g *givingUp) run(steps ...func(then func(ok bool))) {
 func (g *givingUp) dropCovered(then func(bool)) {
 	askOwn(g.m, g.partition, replica.Status{}, func(a replica.StatusAnswer, ok bool) {
 		g.incarnation = a.Incarnation
+		g.seen = a.Seen
 		g.set.due = slices.DeleteFunc(g.set.due.Clone(), func(e causal.Entry) bool { return a.Seen.Covers(causal.Dot(e)) })
 		then(ok && len(g.set.due) > 0)
 	})
@@ -138,7 +141,7 @@ func (g *givingUp) compareAll(then func(bool)) {
 }
 
 func (g *givingUp) mark(then func(bool)) {
-	g.addSeen(replica.ClassesOf(g.state.Ring).MarksOf(g.set.due), then)
+	g.addSeen(replica.ClassesOf(g.state.Ring).MarksOf(g.set.due, g.seen), then)
 }
 
 func (g *givingUp) cover(then func(bool)) { g.addSeen(g.set.due, then) }

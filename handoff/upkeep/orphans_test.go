@@ -66,7 +66,7 @@ func TestOrphansAreGivenUpInTheOrderOfTheModel(t *testing.T) {
 	}
 	asks, sessions := slices.Repeat([]string{"ask"}, 4), []string{"session", "session"}
 	h.want("steps", steps, slices.Concat(asks, sessions, []string{"covers:false"}, sessions, asks, sessions, []string{"covers:true"}))
-	h.want("seen", *seen, orphan.Join(replica.ClassesOf(h.look.State.Ring).MarksOf(orphan)))
+	h.want("seen", *seen, orphan.Join(replica.ClassesOf(h.look.State.Ring).MarksOf(orphan, nil)))
 }
 
 func TestOrphansAreKeptWhileAWriteMayBeElsewhere(t *testing.T) {

@@ -133,8 +133,9 @@ var coreRows = []row{
 	},
 	{
 		folder: "replica/joint", pure: true, std: pureBans,
-		why:     "joint holds the rules of transactions in one phase, which quorum and vnode carry out",
-		within:  []string{"ring", "replica/causal", "replica", "replica/register", "replica/txn"},
+		why:    "joint holds the rules of transactions in one phase, which quorum and vnode carry out",
+		within: []string{"ring", "replica/causal", "replica", "replica/register"},
+		tests:  []string{"replica/txn"},
 	},
 	{
 		folder: "replica/txn", pure: true, std: pureBans,
