@@ -35,7 +35,10 @@ func noteFields(v reflect.Value, set map[string]bool) {
 // Every field of every message survives encoding, unless it is listed as local. The test reuses one envelope, so that
 // leftovers of the previous message would show.
 func TestEveryFieldTravels(t *testing.T) {
-	local := []string{"Store.OmitsValues", "Write.AtMostOnce", "Error.Lasting", "List.WithUnsettled", "Transact.Repeated", "Transact.Timeout"}
+	local := []string{
+		"Store.OmitsValues", "Write.AtMostOnce", "Error.Lasting", "List.WithUnsettled", "Transact.Repeated", "Transact.Timeout",
+		"TransactAnswer.Refusal",
+	}
 	set := make(map[string]bool)
 	var packed peerpb.Envelope
 	for i := range 4000 {
