@@ -64,6 +64,7 @@ export function keyOf(text?: string, base64?: string): Key {
 }
 
 export function percentEncode(name: Key): string {
+  if (name === '.' || name === '..') return '%2E'.repeat(name.length); // a proxy may remove these path segments
   return typeof name === 'string' ? encodeURIComponent(name) : toBytes(name).toString('hex').replace(/../g, '%$&');
 }
 
