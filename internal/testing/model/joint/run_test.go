@@ -99,6 +99,7 @@ func (r *run) start() state {
 	part := &s.partitions[0]
 	a, b, c := &part.vnodes[slotA], &part.vnodes[slotB], &part.vnodes[slotC]
 	switch r.first {
+	case storedKey:
 	case ledKey:
 		a.hasProposed = true
 	case missedByA:
