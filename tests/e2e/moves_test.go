@@ -54,12 +54,16 @@ func commit(t testing.TB, p *proctest.Process) (moves uint32) {
 		if plan.Blocked != "" {
 			return fmt.Errorf("blocked: %s", plan.Blocked)
 		}
+		if plan.Moves == 0 && moves > 0 {
+			return nil // an attempt without an answer was applied
+		}
 		if plan.Moves == 0 {
 			return errors.New("nothing is planned, as far as it knows")
 		}
 		if plan.Moves != plan.Least {
 			t.Errorf("%d moves are planned, %d are enough", plan.Moves, plan.Least)
 		}
+		moves = plan.Moves
 		r, err := proctest.Admin(t, p).Commit(ctx, &ringdv1.CommitRequest{Epoch: plan.Epoch, Revision: &plan.Revision})
 		if err == nil {
 			moves = r.Moves
