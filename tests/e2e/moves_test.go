@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,29 +74,28 @@ func commit(t testing.TB, p *proctest.Process) (moves uint32) {
 	return moves
 }
 
-// settled waits until no slot moves any more, as the member sees it through which
-// that was begun, and then the others.
+// settled waits until the members have the same ring, and no slot moves any more. One of them must
+// know of the commit.
 func settled(t testing.TB, first *proctest.Process, others ...*proctest.Process) {
 	t.Helper()
-	var epoch string
-	for _, p := range append([]*proctest.Process{first}, others...) {
-		wait.For(t, p.Name+" to see all moves done", func(ctx context.Context) error {
+	members := append([]*proctest.Process{first}, others...)
+	wait.For(t, "all members to see all moves done", func(ctx context.Context) error {
+		var epoch string
+		for _, p := range members {
 			s, err := proctest.Admin(t, p).Status(ctx, &ringdv1.StatusRequest{})
 			if err != nil {
-				return err
+				return fmt.Errorf("%s: %w", p.Name, err)
 			}
-			if n := len(s.Moves.GetActive()); n > 0 {
-				return fmt.Errorf("%d of %d are done", s.Moves.GetDone(), s.Moves.GetTotal())
+			if len(s.Moves.GetActive()) > 0 {
+				return fmt.Errorf("%s: %d of %d are done", p.Name, s.Moves.GetDone(), s.Moves.GetTotal())
 			}
-			if epoch == "" {
-				epoch = s.Epoch.String()
-			}
+			epoch = cmp.Or(epoch, s.Epoch.String())
 			if got := s.Epoch.String(); got != epoch {
-				return fmt.Errorf("it has ring %s, another %s", got, epoch)
+				return fmt.Errorf("%s has ring %s, and %s has %s", p.Name, got, members[0].Name, epoch)
 			}
-			return nil
-		})
-	}
+		}
+		return nil
+	})
 }
 
 // agree waits until a comparison of all owners finds nothing.
