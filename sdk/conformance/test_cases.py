@@ -247,7 +247,7 @@ class TypeScript(suite.Conformance):
     def test_term_in_place_of_the_options_is_refused(self) -> None:
         terms: list[Any] = [3, "a", [], None, datetime.now()]
         for term in terms:
-            self.assertRaisesRegex(ValueError, "options must be an object with any of equal", self.bucket().query, "age", term)
+            self.assertRaisesRegex(ValueError, "options must be an object with any of .*equal", self.bucket().query, "age", term)
 
     def test_null_is_no_term_and_no_condition(self) -> None:
         self.assertRaisesRegex(ValueError, "equal is null", self.bucket().query, "age", {"equal": None})
