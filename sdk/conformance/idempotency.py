@@ -47,7 +47,13 @@ class Idempotency(Case):
 
     def insert_until_series_is_taken(self, bucket: Any) -> None:
         """On a busy machine, a request may be so slow that the member refuses its time."""
-        until(lambda: bucket.insert(1) and self.series_sent()[-1])
+
+        def is_taken() -> bool:
+            self.network.plan(WRITE)
+            bucket.insert(1)
+            return [bool(series) for series in self.series_sent()] == [True]
+
+        until(is_taken)
 
     def test_patches_and_increments_need_no_receipt(self) -> None:
         bucket, counter = self.bucket("strict"), self.bucket("counter").counter("k")
@@ -107,6 +113,23 @@ class Idempotency(Case):
         self.assertEqual([counter.increment(), counter.increment()], [1, 2])
         self.assertEqual([bool(series) for series in self.series_sent()], [True, False, False, False])
         self.assertEqual(counter.get(), 2)
+
+    def test_write_that_a_proxy_repeats_late_counts_once(self) -> None:
+        def repeat_once_late(exchange: Exchange) -> None:
+            until(lambda: b'"field":"Idempotency-Key"' in exchange.deliver())
+            forward(exchange)
+
+        bucket, counter = self.bucket(), self.bucket("counter").counter("k")
+        self.network.plan(WRITE, repeat_once_late)
+        self.assertEqual([counter.increment(), counter.increment()], [1, 2])
+        self.assertEqual(self.series_sent()[-1], "")
+
+        self.insert_until_series_is_taken(bucket)
+        keys = list(bucket.keys())
+        self.network.plan(WRITE, repeat_once_late)
+        keys += [bucket.insert(1), bucket.insert(1)]
+        self.assertEqual(self.series_sent()[-1], "")
+        self.assertCountEqual(bucket.keys(), keys)
 
     def test_outcome_at_a_busy_key_can_be_settled(self) -> None:
         bucket = self.bucket("strict")

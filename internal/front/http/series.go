@@ -20,6 +20,9 @@ const insertClockGapMax = 100 * time.Millisecond
 // their ids, and a read is cheap only if those in flight are among the latest.
 const incrementClockGapMax = time.Second
 
+// proxyDelayMax is how much later than the original a proxy's copy of a request is expected at most.
+const proxyDelayMax = 30 * time.Second
+
 // allSeriesWireVersion is the wire version of release 0.9. Earlier releases take series only for puts
 // and deletions.
 const allSeriesWireVersion = 12
@@ -60,16 +63,25 @@ func (x *requestState) checkIncrementTime() error {
 	if !ok || !x.options.isFirstAttempt {
 		return nil
 	}
-	if gap := clock.Wall().Sub(id.Time()).Abs(); gap > incrementClockGapMax {
-		return clockGapError("request_id", gap, incrementClockGapMax)
-	}
-	return nil
+	return checkFirstAttemptTime(id.Time(), incrementClockGapMax, "request_id")
 }
 
-func clockGapError(field string, gap, limit time.Duration) error {
+// checkFirstAttemptTime refuses a first attempt whose time is more than gapMax from the member's clock.
+// The error names field if the client can take another idempotency key. It can't if the request is only
+// late: that may be a proxy's copy, whose original was applied.
+func checkFirstAttemptTime(sent time.Time, gapMax time.Duration, field string) error {
+	age := clock.Wall().Sub(sent).Round(time.Millisecond)
+	switch {
+	case age.Abs() <= gapMax:
+		return nil
+	case age > 0 && age <= proxyDelayMax:
+		return replica.Invalid(paramIdempotencyKey.name,
+			"is %v old, above the limit of %v for a first attempt: send it again with %s: false",
+			age, gapMax, paramFirstAttempt.name)
+	}
 	return replica.Invalid(field,
 		"the time in the Idempotency-Key is %v from the member's clock, above the limit of %v: use a random idempotency key",
-		gap.Round(time.Millisecond), limit)
+		age.Abs(), gapMax)
 }
 
 // setInsertID sets the request id of an insert that belongs to a series. The generated key follows from
@@ -81,14 +93,12 @@ func (x *requestState) setInsertID() error {
 		o.requestID = id[:]
 		o.isSeriesInsert = true
 	}
-	switch gap := clock.Wall().Sub(id.Time()).Abs(); {
+	switch {
 	case !o.isFirstAttempt:
 		return nil
 	case !ok:
 		return replica.Invalid(paramFirstAttempt.name,
 			"needs an Idempotency-Key of a series, which for an insert has 20 random hex digits after the time")
-	case gap > insertClockGapMax:
-		return clockGapError(paramFirstAttempt.name, gap, insertClockGapMax)
 	}
-	return nil
+	return checkFirstAttemptTime(id.Time(), insertClockGapMax, paramFirstAttempt.name)
 }

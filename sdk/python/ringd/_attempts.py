@@ -36,6 +36,7 @@ class Attempts:
     def __init__(self, retry: Retry, idempotency_key: str | None = None, series: Series | InsertSeries | None = None) -> None:
         self.retry = retry
         self.maybe_applied = False
+        self.was_late = False  # a member has refused the first attempt for its age
         self._has_callers_key = idempotency_key is not None
         self._id = ""
         self._series = series
@@ -111,9 +112,13 @@ class Attempts:
         """Handles a refusal that may be due to the series: by a member of 0.8, a full key or a wrong clock."""
         if self.maybe_applied:
             return error.field == FIRST_ATTEMPT  # another member may not have been rolled back
-        if self._series and error.field == "request_id":
+        self.was_late = error.field == "Idempotency-Key"
+        if self._series and (self.was_late or error.field == "request_id"):
             _resting_until[self._series] = time.monotonic() + REST_FOR
-        self._use_receipt()
+        if self.was_late:
+            self.maybe_applied = True  # the member may have got a proxy's second copy
+        else:
+            self._use_receipt()
         return True
 
 

@@ -84,10 +84,11 @@ class BaseBucket(Driven[D], Generic[D, V]):
         retry = yield from scope.once_rule(call, idempotency_key)
         series = InsertSeries() if retry is Retry.SERIES and scope.cluster.shares_clock else None
         began = time.time()
-        response = yield from call.send(request, Attempts(retry, idempotency_key, series))
+        attempts = Attempts(retry, idempotency_key, series)
+        response = yield from call.send(request, attempts)
         key = text_field(response.json(), "key")
         if idempotency_key is None:
-            scope.cluster.shares_clock = has_our_time(key, began)
+            scope.cluster.shares_clock = has_our_time(key, began) and not attempts.was_late
         return key
 
     @operation

@@ -28,6 +28,8 @@ export interface Idempotency {
 /** What is known about the attempts of one request. */
 export class Attempts {
   maybeApplied = false;
+  /** A member has refused the first attempt for its age. */
+  wasLate = false;
   private readonly hasCallersKey: boolean;
   private id = '';
   private failure?: RingdError;
@@ -116,8 +118,15 @@ export class Attempts {
   /** Handles a refusal that may be due to the series: by a member of 0.8, a full key or a wrong clock. */
   #seriesRefused(error: RingdError): boolean {
     if (this.maybeApplied) return error.field === FIRST_ATTEMPT; // another member may not have been rolled back
-    if (this.series && error.field === 'request_id') restingUntil.set(this.series, performance.now() + REST_FOR_MS);
-    this.#useReceipt();
+    this.wasLate = error.field === 'Idempotency-Key';
+    if (this.series && (this.wasLate || error.field === 'request_id')) {
+      restingUntil.set(this.series, performance.now() + REST_FOR_MS);
+    }
+    if (this.wasLate) {
+      this.maybeApplied = true; // the member may have got a proxy's second copy
+    } else {
+      this.#useReceipt();
+    }
     return true;
   }
 }

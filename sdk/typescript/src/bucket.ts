@@ -120,9 +120,10 @@ export class Bucket<V> {
     const retry = await scope.onceRule(call, idempotencyKey);
     const series = retry === 'series' && scope.cluster.sharesClock ? new InsertSeries() : undefined;
     const beganMs = Date.now();
-    const inserted = await call.sendForJson<EntryDocument>(request, new Attempts(retry, idempotencyKey, series));
+    const attempts = new Attempts(retry, idempotencyKey, series);
+    const inserted = await call.sendForJson<EntryDocument>(request, attempts);
     const key = keyOf(inserted.key, inserted.key_b64);
-    if (idempotencyKey === undefined) scope.cluster.sharesClock = hasOurTime(key, beganMs);
+    if (idempotencyKey === undefined) scope.cluster.sharesClock = hasOurTime(key, beganMs) && !attempts.wasLate;
     return key;
   }
 
