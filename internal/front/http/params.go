@@ -93,8 +93,8 @@ func (x *requestState) setParam(name string, isHeader bool, values []string) err
 		if err := p.set(&x.options, value); err != nil {
 			return wrongValue(name, value, err)
 		}
-		if value == "" && p == paramDeletedPrefix {
-			return replica.Invalid(name, "is empty: to delete all keys, drop the bucket")
+		if value == "" && p.required {
+			return replica.Invalid(name, "is empty: give it a value")
 		}
 		if value == "" && !slices.Contains(paramsThatMayBeEmpty, p) {
 			return replica.Invalid(name, "is empty: give it a value, or leave it out")
