@@ -97,6 +97,7 @@ func TestJointWrites(t *testing.T) {
 		"lost answers":              c.testLostAnswers,
 		"idempotency keys":          c.testIdempotencyKeys,
 		"plain writes":              c.testPlainWrites,
+		"short-lived values":        c.testShortLivedValues,
 	} {
 		t.Run(name, func(t *testing.T) {
 			test(t)
@@ -164,6 +165,14 @@ func (c jointCluster) testDerivedData(t *testing.T) {
 	}
 	c.untilJoint(t, func() { change(keys) })
 	change(keys / 2)
+}
+
+func (c jointCluster) testShortLivedValues(t *testing.T) {
+	b := c.create(t, &ringdv1.BucketType{Name: "leases"})
+	c.untilJoint(t, func() { c.transact(t, b.PutOp("long", nil, client.WithTTL(time.Hour))) })
+	before := c.joints(t)
+	c.transact(t, b.PutOp("short", nil, client.WithTTL(100*time.Millisecond)))
+	expect.Equal(t, "joint writes of a short-lived value", c.joints(t)-before, 0)
 }
 
 // lossyAnswerer delivers an error in place of the answer, as if the coordinator had fallen silent.

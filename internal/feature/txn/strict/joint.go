@@ -19,6 +19,9 @@ import (
 const (
 	// jointBytesMax bounds the values of a transaction that may take part in a joint write.
 	jointBytesMax = joint.BytesMax / 2
+	// jointLifeMin is how long its values have to live. A joint write leaves out keys that may have expired,
+	// so each later transaction on a short-lived key would try in vain.
+	jointLifeMin = time.Second
 	// jointTries is how many joint writes may leave a transaction out before it takes locks.
 	jointTries = 2
 	// jointRetryAfter is the pause after a joint write that has carried out nothing. It lets another
@@ -37,7 +40,7 @@ func (q *Queued) isJoint() bool { return q.owners != ring.JointOwners{} }
 func (q *Queued) routeToCoordinator(mayForward bool) *sharedAnswer {
 	t := q.transaction
 	r := t.request
-	if r.Repeated || r.bytes() > jointBytesMax {
+	if r.Repeated || r.bytes() > jointBytesMax || r.expiresBefore(t.TimeReached().Add(jointLifeMin)) {
 		return nil
 	}
 	v := q.member.JointView()

@@ -74,6 +74,13 @@ func (r *Request) bytes() (total int) {
 	return total
 }
 
+// expiresBefore reports whether the request writes a value that expires before the given time.
+func (r *Request) expiresBefore(limit time.Time) bool {
+	return slices.ContainsFunc(r.Operations, func(op replica.Operation) bool {
+		return op.Expiry != 0 && op.Expiry < limit.UnixMilli()
+	})
+}
+
 // IsDecisive reports whether the request has a version condition on a key that it writes. Versions
 // are never reused, so such a request takes effect at most once, however often it is sent.
 func (r *Request) IsDecisive() bool {
