@@ -74,8 +74,8 @@ func (r *repairing) CheckTrees(ctx context.Context, p *ring.PartitionID, report 
 	return reportAll(ctx, r.trees, report, r.failure)
 }
 
-func (r *repairing) Salvage(ctx context.Context, directory string, report func(reports.SalvageProgress)) error {
-	return reportAll(ctx, r.salvage[directory], report, r.failure)
+func (r *repairing) Salvage(ctx context.Context, scope reports.SalvageScope, report func(reports.SalvageProgress)) error {
+	return reportAll(ctx, r.salvage[scope.Directory], report, r.failure)
 }
 
 func reportAll[T any](ctx context.Context, all []T, report func(T), failure error) error {

@@ -90,11 +90,8 @@ type Backend interface {
 	Recover(ctx context.Context, acceptDataLoss bool) (cluster.Recovered, error)
 	// Salvage reads the data directory of a removed member, which must be on this host, and gives
 	// everything in it to the present owners. What could not be merged is reported, but Salvage
-	// continues and returns no error. It writes no keys of strict (linearizable) bucket types: it
-	// only counts those that have a value in the directory but none in the cluster.
-	Salvage(ctx context.Context, directory string, report func(reports.SalvageProgress)) error
-	// SalvageWithStrictKeys is Salvage, but also writes the strict keys that the cluster has no value for.
-	SalvageWithStrictKeys(ctx context.Context, directory string, report func(reports.SalvageProgress)) error
+	// continues and returns no error.
+	Salvage(ctx context.Context, scope reports.SalvageScope, report func(reports.SalvageProgress)) error
 }
 
 // stateOf returns b's cluster state, or an error if it has none yet.

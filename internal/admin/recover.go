@@ -39,11 +39,8 @@ func (s *Admin) Salvage(r *ringdv1.SalvageRequest, stream ringdv1.Admin_SalvageS
 	defer cancel()
 	out := progressReporter[ringdv1.SalvageProgress]{send: stream.Send, cancel: cancel}
 	last := new(ringdv1.SalvageProgress)
-	salvage := s.backend.Salvage
-	if r.StrictKeys {
-		salvage = s.backend.SalvageWithStrictKeys
-	}
-	err = salvage(ctx, r.Directory, func(p reports.SalvageProgress) {
+	scope := reports.SalvageScope{Directory: r.Directory, StrictKeys: r.StrictKeys, InDoubt: r.InDoubt}
+	err = s.backend.Salvage(ctx, scope, func(p reports.SalvageProgress) {
 		last = &ringdv1.SalvageProgress{
 			Member:              p.Name,
 			MemberId:            p.Member.String(),

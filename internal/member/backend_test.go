@@ -100,7 +100,7 @@ func TestRequests(t *testing.T) {
 			"list": expect.ErrOf(m.List(ctx, 5, list, membertest.AllOwners)), "parts": expect.ErrOf(m.Parts(ctx, parts, membertest.AllOwners)),
 			"inspect": expect.ErrOf(m.Inspect(ctx, k)), "type": expect.ErrOf(m.BucketType(ctx, k.Type)), "recover": expect.ErrOf(m.Recover(ctx, false)),
 			"repair": m.Repair(ctx, reports.RepairScope{}, nil), "verify": m.Verify(ctx, reports.RepairScope{}, false, nil),
-			"trees": m.CheckTrees(ctx, nil, nil), "incomplete": m.RepairIncomplete(ctx, nil, nil), "salvage": m.Salvage(ctx, t.TempDir(), nil),
+			"trees": m.CheckTrees(ctx, nil, nil), "incomplete": m.RepairIncomplete(ctx, nil, nil), "salvage": m.Salvage(ctx, reports.SalvageScope{Directory: t.TempDir()}, nil),
 		} {
 			expect.Equal(t, what, err, error(member.ErrNotServing))
 		}

@@ -66,7 +66,7 @@ func TestGatewayIsAsked(t *testing.T) {
 	expect.Equal(t, "disk", front.Disk(), reports.Disk{})
 	expect.Equal(t, "hints", front.Transfers().Hints, reports.HintTotals{})
 	expect.Equal(t, "partitions that lost data", front.Incomplete().Mending, 0)
-	expect.FailsWith(t, "salvage", front.Salvage(t.Context(), t.TempDir(), nil), replica.KindPrecondition)
+	expect.FailsWith(t, "salvage", front.Salvage(t.Context(), reports.SalvageScope{Directory: t.TempDir()}, nil), replica.KindPrecondition)
 	expect.NoError(t, front.CheckTrees(t.Context(), nil, func(p reports.TreeProgress) { expect.Equal(t, "trees", p.PartitionsTotal, 0) }))
 	expect.NoError(t, front.RepairIncomplete(t.Context(), nil, func(p reports.IncompleteProgress) { expect.Equal(t, "losses", p.PartitionsTotal, 0) }))
 	probed := false

@@ -123,7 +123,7 @@ func TestPodsComeAndGo(t *testing.T) {
 	})
 	former := datadir.FormerDirs(started[4].Config.DataDir)[0].Path
 	expect.NoError(t, pods.DeleteIfSalvaged(started[4].Config.DataDir, former, reports.SalvageProgress{StrictKeysDiffering: 1})) // keeps it for the next line
-	expect.NoError(t, started[4].Salvage(t.Context(), former, func(reports.SalvageProgress) {}))
+	expect.NoError(t, started[4].Salvage(t.Context(), reports.SalvageScope{Directory: former}, func(reports.SalvageProgress) {}))
 	expect.Equal(t, "directories after the salvage", len(datadir.FormerDirs(started[4].Config.DataDir)), 0)
 	expect.Equal(t, "the value", strings.Join(membertest.Values(t, started[4], membertest.Key("k")), ","), "v")
 

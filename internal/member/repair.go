@@ -58,20 +58,7 @@ func (m *Member) DropBucket(ctx context.Context, p ring.PartitionID, bucket repl
 }
 
 // Salvage implements admin.Backend.
-func (m *Member) Salvage(ctx context.Context, directory string, report func(reports.SalvageProgress)) error {
-	return m.salvage(ctx, directory, false, report)
-}
-
-// SalvageWithStrictKeys implements admin.Backend.
-func (m *Member) SalvageWithStrictKeys(
-	ctx context.Context, directory string, report func(reports.SalvageProgress),
-) error {
-	return m.salvage(ctx, directory, true, report)
-}
-
-func (m *Member) salvage(
-	ctx context.Context, directory string, writesStrictKeys bool, report func(reports.SalvageProgress),
-) error {
+func (m *Member) Salvage(ctx context.Context, scope reports.SalvageScope, report func(reports.SalvageProgress)) error {
 	if m.isGateway() {
 		return replica.Errorf(replica.KindPrecondition, "member %s is a gateway, and stores no data: run the salvage at a storage member",
 			m.config.Name)
@@ -82,10 +69,10 @@ func (m *Member) salvage(
 			last = p
 			report(p)
 		}
-		if err := m.maintenance.Salvage(ctx, directory, writesStrictKeys, record); err != nil {
+		if err := m.maintenance.Salvage(ctx, scope, record); err != nil {
 			return err
 		}
-		return pods.DeleteIfSalvaged(m.config.DataDir, directory, last)
+		return pods.DeleteIfSalvaged(m.config.DataDir, scope.Directory, last)
 	})
 }
 

@@ -58,9 +58,9 @@ func (r *disasterRun) takeOverOne(ctx context.Context) error {
 
 func (r *disasterRun) salvage(ctx context.Context, dir string) error {
 	return await(ctx, "the salvage of "+dir, func(ctx context.Context) error {
-		// The directory may have missed the deletion of a strict key. The operator does not bring that back.
+		// The directory may have missed the deletion of a key. The operator does not bring that back.
 		said, isDone := r.command(ctx, r.production, nil, "salvage", dir, "--timeout", "30s")
-		if !isDone && !strings.Contains(said, "--strict-keys") {
+		if !isDone && !strings.Contains(said, "--strict-keys") && !strings.Contains(said, "--in-doubt") {
 			return errors.New(said)
 		}
 		return nil

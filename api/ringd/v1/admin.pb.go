@@ -1930,7 +1930,10 @@ type SalvageRequest struct {
 	// strict_keys has the member write each unexpired value of a strict key with if_absent. The value gets a new version, and
 	// keeps its content type, metadata and expiry. This can bring back a key that was deleted since.
 	// Without strict_keys, the member only counts the strict keys that the cluster has no value for.
-	StrictKeys    bool `protobuf:"varint,2,opt,name=strict_keys,json=strictKeys,proto3" json:"strict_keys,omitempty"`
+	StrictKeys bool `protobuf:"varint,2,opt,name=strict_keys,json=strictKeys,proto3" json:"strict_keys,omitempty"`
+	// in_doubt has the member write the values of other keys that the owners can't tell from deleted ones: the
+	// directory's last writes, once the cluster has removed their stuck tombstones. Without it, they count as objects_left.
+	InDoubt       bool `protobuf:"varint,3,opt,name=in_doubt,json=inDoubt,proto3" json:"in_doubt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1975,6 +1978,13 @@ func (x *SalvageRequest) GetDirectory() string {
 func (x *SalvageRequest) GetStrictKeys() bool {
 	if x != nil {
 		return x.StrictKeys
+	}
+	return false
+}
+
+func (x *SalvageRequest) GetInDoubt() bool {
+	if x != nil {
+		return x.InDoubt
 	}
 	return false
 }
@@ -2753,11 +2763,12 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\areached\x18\x03 \x03(\tR\areached\x12'\n" +
 	"\x0fmoves_cancelled\x18\x04 \x01(\rR\x0emovesCancelled\x12\x1f\n" +
 	"\vfeeds_reset\x18\x05 \x03(\tR\n" +
-	"feedsReset\"O\n" +
+	"feedsReset\"j\n" +
 	"\x0eSalvageRequest\x12\x1c\n" +
 	"\tdirectory\x18\x01 \x01(\tR\tdirectory\x12\x1f\n" +
 	"\vstrict_keys\x18\x02 \x01(\bR\n" +
-	"strictKeys\"\xe6\x04\n" +
+	"strictKeys\x12\x19\n" +
+	"\bin_doubt\x18\x03 \x01(\bR\ainDoubt\"\xe6\x04\n" +
 	"\x0fSalvageProgress\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x1b\n" +
 	"\tmember_id\x18\x02 \x01(\tR\bmemberId\x12)\n" +

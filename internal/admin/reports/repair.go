@@ -93,6 +93,17 @@ type IncompleteProgress struct {
 	Failed []string
 }
 
+// SalvageScope says what admin.Backend.Salvage reads, and which values it writes although they may have
+// been deleted since. It only counts the others of these kinds.
+type SalvageScope struct {
+	// Directory is the data directory of a removed member.
+	Directory string
+	// StrictKeys selects the strict keys that the cluster has no value for.
+	StrictKeys bool
+	// InDoubt selects the member's last writes of other keys, if the owners have given them up.
+	InDoubt bool
+}
+
 // SalvageProgress is the progress of admin.Backend.Salvage since it began.
 type SalvageProgress struct {
 	// Member and Name are the id and the name of the member whose data directory is read.

@@ -41,9 +41,7 @@ type salvageJob struct {
 	old    *datadir.SalvageDir
 	store  storage.Reader
 	report func(reports.SalvageProgress)
-	// writesStrictKeys says to restore strict (linearizable) keys that the cluster lacks. If false,
-	// they are only counted. The same holds for values in doubt (see salvage_orphans.go).
-	writesStrictKeys bool
+	scope  reports.SalvageScope
 	// decided has the states that joint writes have decided, and that the store lacks at their keys.
 	decided map[replica.Key]replica.JointState
 	// salt turns an actor into a new one of the same class.
@@ -55,18 +53,14 @@ type salvageJob struct {
 	}
 }
 
-// Salvage copies the objects in the data directory of a removed member to their current owners. It
-// counts the strict (linearizable) keys that have no value in the cluster, and restores them only
-// if writesStrictKeys is set.
-func (mr *Runner) Salvage(
-	ctx context.Context, directory string, writesStrictKeys bool, report func(reports.SalvageProgress),
-) error {
+// Salvage copies the objects in the data directory of a removed member to their current owners.
+func (mr *Runner) Salvage(ctx context.Context, scope reports.SalvageScope, report func(reports.SalvageProgress)) error {
 	clusterState := mr.node.State()
 	partitions, err := inScope(clusterState, reports.RepairScope{})
 	if err != nil {
 		return err
 	}
-	old, err := datadir.OpenSalvage(directory)
+	old, err := datadir.OpenSalvage(scope.Directory)
 	if err != nil {
 		return err
 	}
@@ -82,11 +76,11 @@ func (mr *Runner) Salvage(
 	store, err := pebblestore.Open(old.Path(datadir.StoreDir), o)
 	if err != nil {
 		return replica.Errorf(replica.KindPrecondition, "the store in the data directory %s can't be read: %v",
-			directory, err)
+			scope.Directory, err)
 	}
 	defer store.Close()
-	event.SalvageBegun.Report(mr.log, "directory", directory, "member", old.Name(), "id", old.ID())
-	s := &salvageJob{runner: mr, old: old, store: store, report: report, writesStrictKeys: writesStrictKeys}
+	event.SalvageBegun.Report(mr.log, "directory", scope.Directory, "member", old.Name(), "id", old.ID())
+	s := &salvageJob{runner: mr, old: old, store: store, report: report, scope: scope}
 	s.salt = causal.Actor(rand.Uint64() << 8)
 	s.count(func(p *reports.SalvageProgress) {
 		p.Member = old.ID()
@@ -98,7 +92,7 @@ func (mr *Runner) Salvage(
 		}
 	})
 	if err := s.readJoints(ctx); err != nil {
-		return replica.Errorf(replica.KindUnavailable, "the unfinished transactions in %s can't be checked: %v", directory, err)
+		return replica.Errorf(replica.KindUnavailable, "the unfinished transactions in %s can't be checked: %v", scope.Directory, err)
 	}
 	defer s.keepTimersPaused(ctx)()
 	forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) {
@@ -193,7 +187,7 @@ func (s *salvageJob) page(ctx context.Context, p ring.PartitionID, items []repli
 		switch {
 		case err != nil:
 			s.reportLeft(p, 1, err)
-		case s.writesStrictKeys && s.runner.entities.IsDerived(t):
+		case s.scope.StrictKeys && s.runner.entities.IsDerived(t):
 			// Old wake-ups could fire before a service knows that it has to wait. It rebuilds them afterwards.
 		case !t.Linearizable && !o.IsRegister():
 			byN[t.N] = append(byN[t.N], item)

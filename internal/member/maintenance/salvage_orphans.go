@@ -44,12 +44,12 @@ func (s *salvageJob) withoutDoubts(ctx context.Context, p ring.PartitionID, item
 			switch {
 			case !slices.ContainsFunc(o.Siblings, isInDoubt):
 				sound = append(sound, item)
-			case s.writesStrictKeys && s.mayWriteAnew(item.Key, o):
+			case s.scope.InDoubt && s.mayWriteAnew(item.Key, o):
 				item.Object = causal.AppendObject(nil, s.writtenAnew(o, isInDoubt))
 				sound = append(sound, item)
 			default:
 				s.reportLeft(p, 1, fmt.Errorf(
-					"partition %d: the value of %q in bucket %q was lost or deleted since, and the owners can't tell which: --strict-keys writes such values, except for exactly-once increments",
+					"partition %d: the value of %q in bucket %q was lost or deleted since, and the owners can't tell which: --in-doubt writes such values, except for exactly-once increments",
 					p, item.Key.Key, item.Key.Bucket))
 			}
 		}

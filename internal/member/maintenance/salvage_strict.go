@@ -38,7 +38,7 @@ type strictValue struct {
 }
 
 // strictKey compares v, a value from the store being salvaged, with the key's value in the cluster,
-// and counts the outcome. If the cluster has no value and s.writesStrictKeys is set, it writes v.
+// and counts the outcome. If the cluster has no value and s.scope.StrictKeys is set, it writes v.
 // If v holds keys of the Redis port, it does that for each of them. As in a restore, an entity without
 // state and timers counts as having no value.
 //
@@ -48,7 +48,7 @@ type strictValue struct {
 // from a leader's term that it has already merged, even if the cluster has lost the key since.
 func (s *salvageJob) strictKey(ctx context.Context, v strictValue) error {
 	if id, isKeyset := store.KeysetAt(v.bucketType, v.key); isKeyset {
-		counts, err := s.runner.redis.Salvage(ctx, id, store.OldKeyset{Value: v.old.Value, Read: s.oldObject}, s.writesStrictKeys)
+		counts, err := s.runner.redis.Salvage(ctx, id, store.OldKeyset{Value: v.old.Value, Read: s.oldObject}, s.scope.StrictKeys)
 		s.count(func(sum *reports.SalvageProgress) {
 			sum.StrictKeysMissing += counts.Missing
 			sum.StrictKeysWritten += counts.Written
@@ -82,7 +82,7 @@ func (s *salvageJob) strictKey(ctx context.Context, v strictValue) error {
 		w.IfAbsent = false
 		w.IfMatch = true
 	}
-	if !s.writesStrictKeys {
+	if !s.scope.StrictKeys {
 		s.count(func(sum *reports.SalvageProgress) { sum.StrictKeysMissing++ })
 		return nil
 	}
@@ -115,7 +115,7 @@ func (s *salvageJob) writeStrictKey(ctx context.Context, w replica.Write) error 
 
 // keepTimersPaused renews the pauses that s.writeStrictKey begins, until the caller calls stop.
 func (s *salvageJob) keepTimersPaused(ctx context.Context) (stop func()) {
-	if !s.writesStrictKeys {
+	if !s.scope.StrictKeys {
 		return func() {}
 	}
 	untilStop, cancel := context.WithCancel(ctx)

@@ -61,12 +61,12 @@ func TestLostDiskLeavesNoTombstone(t *testing.T) {
 	values := func() [][]string {
 		return [][]string{membertest.Values(t, a, replaced), membertest.Values(t, a, kept), membertest.Values(t, a, deleted)}
 	}
-	expect.NoError(t, a.Salvage(t.Context(), old.Config.DataDir, report))
+	expect.NoError(t, a.Salvage(t.Context(), reports.SalvageScope{Directory: old.Config.DataDir, StrictKeys: true}, report))
 	expect.Equal(t, "objects left", got.ObjectsLeft, 2)
 	expect.Says(t, got.LastError, "lost or deleted since")
 	expect.Equal(t, "values", values(), [][]string{{"old"}, {"kept"}, nil})
 	for range 2 {
-		expect.NoError(t, a.SalvageWithStrictKeys(t.Context(), old.Config.DataDir, report))
+		expect.NoError(t, a.Salvage(t.Context(), reports.SalvageScope{Directory: old.Config.DataDir, InDoubt: true}, report))
 		expect.NoError(t, got.LastError)
 		expect.Equal(t, "values on request", values(), [][]string{{"new"}, {"kept"}, {"deleted"}})
 	}

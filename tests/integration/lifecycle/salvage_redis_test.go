@@ -56,11 +56,8 @@ func TestSalvageRedisKeys(t *testing.T) {
 		}
 		expect.NoError(t, store.Close())
 		var p reports.SalvageProgress
-		run := a.Salvage
-		if writes {
-			run = a.SalvageWithStrictKeys
-		}
-		expect.NoError(t, run(t.Context(), old.Config.DataDir, func(latest reports.SalvageProgress) { p = latest }))
+		scope := reports.SalvageScope{Directory: old.Config.DataDir, StrictKeys: writes}
+		expect.NoError(t, a.Salvage(t.Context(), scope, func(latest reports.SalvageProgress) { p = latest }))
 		lastError = fmt.Sprint(p.LastError)
 		got := counts{p.StrictKeysMissing, p.StrictKeysWritten, p.StrictKeysDiffering, p.ObjectsLeft}
 		expect.Equal(t, "counts; last error: "+lastError, got, want)

@@ -29,11 +29,11 @@ func TestSalvage(t *testing.T) {
 	membertest.Share(t, a, b, old)
 	membertest.Stop(t, old)
 	dir := old.Config.DataDir
-	expect.Says(t, a.Salvage(t.Context(), dir, nil), "was not removed")
+	expect.Says(t, a.Salvage(t.Context(), reports.SalvageScope{Directory: dir}, nil), "was not removed")
 	membertest.Agree(t, func() error {
 		return a.Apply(t.Context(), state.Command{RemoveMember: &state.RemoveMember{ID: old.ID}})
 	})
-	expect.Says(t, a.Salvage(t.Context(), dir, func(reports.SalvageProgress) {}), "can't be read")
+	expect.Says(t, a.Salvage(t.Context(), reports.SalvageScope{Directory: dir}, func(reports.SalvageProgress) {}), "can't be read")
 
 	// fill replaces the old store by one with the given keys in partition 3.
 	fill := func(t *testing.T, keys ...replica.Key) *pebblestore.Store {
@@ -48,7 +48,7 @@ func TestSalvage(t *testing.T) {
 		t.Helper()
 		expect.NoError(t, store.Close())
 		var got reports.SalvageProgress
-		expect.NoError(t, a.Salvage(t.Context(), dir, func(p reports.SalvageProgress) { got = p }))
+		expect.NoError(t, a.Salvage(t.Context(), reports.SalvageScope{Directory: dir}, func(p reports.SalvageProgress) { got = p }))
 		expect.Equal(t, "an error is reported", got.LastError != nil, want.ObjectsLeft+want.RecordsDamaged > 0)
 		want.Member, want.Name, want.PartitionsTotal, want.PartitionsDone = old.ID, "old", 8, 8
 		want.BytesRead, want.LastError = max(got.BytesRead, 1), got.LastError
@@ -66,7 +66,7 @@ func TestSalvage(t *testing.T) {
 			expect.Equal(t, fmt.Sprint("owners with ", k), []bool{membertest.Holds(a, k), membertest.Holds(b, k)}, []bool{true, k != lone})
 		}
 		run(t, store, reports.SalvageProgress{ObjectsRead: 4})
-		expect.FailsWith(t, "cancelled", a.Salvage(membertest.Cancelled(), dir, func(reports.SalvageProgress) {}), replica.KindUnavailable)
+		expect.FailsWith(t, "cancelled", a.Salvage(membertest.Cancelled(), reports.SalvageScope{Directory: dir}, func(reports.SalvageProgress) {}), replica.KindUnavailable)
 	})
 	t.Run("bad records", func(t *testing.T) {
 		store := fill(t, membertest.KeyIn(a, "absent", 3), membertest.KeyIn(a, "absent", 3), membertest.KeyIn(a, "default", 4), newKey())

@@ -27,10 +27,10 @@ func TestSalvageStrictKeys(t *testing.T) {
 	set(&ringdv1.SalvageProgress{StrictKeysWritten: 3, StrictKeysDiffering: 2})
 	before := len(s.cluster.Asked())
 	const want = "From node9: 12 objects read (3.0 kB), 0 copies changed, 0 kept as hints; strict keys: 0 missing, 3 written, 2 keep another value.\n"
-	if out := s.ok("salvage", "/old", "--strict-keys"); out != want {
+	if out := s.ok("salvage", "/old", "--strict-keys", "--in-doubt"); out != want {
 		t.Errorf("it printed %q", out)
 	}
-	if asked := s.cluster.Asked()[before]; !proto.Equal(asked, &ringdv1.SalvageRequest{Directory: "/old", StrictKeys: true}) {
+	if asked := s.cluster.Asked()[before]; !proto.Equal(asked, &ringdv1.SalvageRequest{Directory: "/old", StrictKeys: true, InDoubt: true}) {
 		t.Errorf("it asked %v", asked)
 	}
 }

@@ -17,7 +17,7 @@ import (
 )
 
 func salvageCommand(ctl *cli.Session) *cobra.Command {
-	var strictKeys bool
+	request := new(ringdv1.SalvageRequest)
 	cmd := &cobra.Command{
 		Use:   "salvage DIR",
 		Short: "Recover the data on the disk of a removed member",
@@ -34,12 +34,12 @@ expiry. This can bring back a key that was deleted since, such as a released loc
 A strict key that has a value in the cluster is never changed.
 
 Once the cluster has removed stuck tombstones of DIR's member, it can't tell that
-member's lost values from deleted ones. They are then left too, unless --strict-keys
+member's last writes from deleted ones. They are then left too, unless --in-doubt
 is given.
 
 The exit code is 1 if records are corrupt or could not be delivered. Run the command
 again to deliver the rest. It is also 1 if strict keys without a value in the cluster
-were left alone. Without --strict-keys, salvaging twice does no harm.`,
+were left alone. Without these flags, salvaging twice does no harm.`,
 		Example: `  ringctl --addr node4:7600 salvage /mnt/node2/ringd`,
 		Args:    cobra.ExactArgs(1),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
@@ -50,11 +50,14 @@ were left alone. Without --strict-keys, salvaging twice does no harm.`,
 			if err != nil {
 				return exit.Usagef("DIR %q: %v", args[0], err)
 			}
-			return runSalvage(cmd.Context(), ctl, &ringdv1.SalvageRequest{Directory: dir, StrictKeys: strictKeys})
+			request.Directory = dir
+			return runSalvage(cmd.Context(), ctl, request)
 		},
 	}
-	cmd.Flags().BoolVar(&strictKeys, "strict-keys", false,
+	cmd.Flags().BoolVar(&request.StrictKeys, "strict-keys", false,
 		"write strict keys that have no value in the cluster; this can bring back keys that were deleted since")
+	cmd.Flags().BoolVar(&request.InDoubt, "in-doubt", false,
+		"write the member's last values that the cluster can't tell from deleted ones; this can bring back deleted keys")
 	return cmd
 }
 
