@@ -20,7 +20,11 @@ func (k *strictKey) checkHistory() {
 	}
 	var history []porcupine.Operation
 	var doubtful []modelCall
+	lastRead := make(map[string]time.Time) // when the last read of each value began
 	for _, c := range k.modelCalls() {
+		if value := c.result.value; c.isGet && value != "" {
+			lastRead[value] = latest(lastRead[value], c.began)
+		}
 		if c.outcome == unknown {
 			doubtful = append(doubtful, c)
 		} else {
@@ -41,7 +45,14 @@ func (k *strictKey) checkHistory() {
 			}
 			c := input.(modelCall)
 			furthest = latest(furthest, c.began)
-			return c.stepAmong(doubtful, state.(modelState))
+			s := state.(modelState)
+			next := c.stepAmong(doubtful, s)
+			if lastRead[s.value].After(c.until) {
+				// No value is written twice, so a later read rules out that it ends here. The search would
+				// find that only after all orders of the calls in between.
+				next = slices.DeleteFunc(next, func(n any) bool { return n.(modelState).value != s.value })
+			}
+			return next
 		},
 		Equal: func(a, b any) bool { return a == b },
 	}
