@@ -59,6 +59,7 @@ var adminReads = []string{
 	ringdv1.Admin_ListBucketTypes_FullMethodName, ringdv1.Admin_DescribeBucketType_FullMethodName,
 	ringdv1.Admin_Inspect_FullMethodName, ringdv1.Admin_GetSettings_FullMethodName,
 	ringdv1.Admin_Transfers_FullMethodName, ringdv1.Scrubs_DescribeScrub_FullMethodName,
+	ringdv1.Purges_DescribePurge_FullMethodName,
 	ringdv1.Accounts_WhoAmI_FullMethodName, ringdv1.Accounts_ExportAccounts_FullMethodName,
 	ringdv1.Accounts_ListUsers_FullMethodName, ringdv1.Accounts_DescribeUser_FullMethodName,
 	ringdv1.Accounts_ListRoles_FullMethodName, ringdv1.Accounts_DescribeRole_FullMethodName,

@@ -31,6 +31,14 @@ type RetainKeyLogAnswer struct {
 	Done bool
 }
 
+// EraseKeyLog asks a vnode to forget all entries of its key log that no backup has retained.
+type EraseKeyLog struct{}
+
+// EraseKeyLogAnswer answers EraseKeyLog.
+type EraseKeyLogAnswer struct{}
+
+func (EraseKeyLog) message()        {}
+func (EraseKeyLogAnswer) message()  {}
 func (RetainKeyLog) message()       {}
 func (RetainKeyLogAnswer) message() {}
 func (ReadObjects) message()        {}

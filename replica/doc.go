@@ -73,6 +73,7 @@
 //	ReadObjects      owner → its own vnode                         ScanObjectsAnswer
 //	ReadKeyLog       owner → its own vnode                         ReadKeyLogAnswer
 //	RetainKeyLog     owner → its own vnode                         RetainKeyLogAnswer
+//	EraseKeyLog      member → its own vnode                        EraseKeyLogAnswer
 //	ScanObjects      old owner → its own vnode                     ScanObjectsAnswer
 //	Transfer         old owner → new owner                         TransferAnswer
 //	(all anti-entropy messages, several times)

@@ -70,6 +70,7 @@ func messagesForOwner(b *bench) []replica.Message {
 		replica.VerifyRecords{},
 		replica.FoldCounter{Counter: counterPart(crdt.Part{})},
 		replica.RetainKeyLog{},
+		replica.EraseKeyLog{},
 		replica.ClearType{Name: "old", Number: 1},
 		replica.DropSurplus{OwnersChanged: b.config.Ring.OwnersChanged(partition)},
 		replica.WatchTransactions{ID: 1},

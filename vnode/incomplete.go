@@ -118,7 +118,7 @@ func needsAllData(m replica.Message) bool {
 		return false // moves and repairs have to go on
 	case replica.Hints, replica.DropHints, replica.HintCount, replica.FoldCounter, replica.Reap, replica.Expired,
 		replica.Unsettled, replica.BuildIndexes, replica.SweepIndexes, replica.ClearType, replica.ReadKeyLog,
-		replica.RetainKeyLog, replica.FindStrays, replica.Salvaging:
+		replica.RetainKeyLog, replica.EraseKeyLog, replica.FindStrays, replica.Salvaging:
 		return false // this is the member's upkeep of what it does have
 	case replica.Prepare:
 		return !m.Revokes // see replica.Promise.LacksData

@@ -62,6 +62,7 @@ var readsOfData = []replica.Message{
 	replica.ReadObjects{Before: testKey("z")},
 	replica.ReadKeyLog{Range: replica.LogRange{To: 9}},
 	replica.RetainKeyLog{From: 9, BytesMax: 99},
+	replica.EraseKeyLog{},
 	replica.Reap{Limit: 9},
 	replica.Expired{Limit: 9},
 	replica.Unsettled{Limit: 9},

@@ -49,6 +49,8 @@ const (
 	capabilityCompoundIndexes = release09
 	// CapabilityJointWrites means that a member can read and accept the states that joint writes make.
 	CapabilityJointWrites = release09
+	// CapabilityPurges means that a member can read Settings.PurgeEvery, and compact the pages of Redis keys.
+	CapabilityPurges = release09
 )
 
 // Capabilities is a sorted, comma-separated list of capability names.

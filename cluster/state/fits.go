@@ -16,6 +16,10 @@ func (s *State) CheckFitsRelease(m Member) error {
 			"once_window was raised in this cluster, and member %s runs a release that can forget that: upgrade it",
 		},
 		{
+			s.Settings.changesPurge(), CapabilityPurges,
+			"purge_every is set in this cluster, and member %s runs a release without it: upgrade it",
+		},
+		{
 			s.usesRevocations(), capabilityRevocations,
 			"the cluster has revoked certificates, and member %s runs a release that would accept them: upgrade it",
 		},

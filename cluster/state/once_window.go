@@ -36,6 +36,9 @@ func (s *State) OnceWindowAt(timestamp time.Time) time.Duration {
 // error of KindPrecondition if some member's release does not support the change.
 func (s *State) ChangeSettings(to Settings, now time.Time) (Command, error) {
 	c := Command{UpdateSettings: &to, SettingsWere: new(s.Settings)}
+	if err := s.checkAllKnow(to); err != nil {
+		return c, err
+	}
 	if err := s.CheckOldMembers(c); err != nil || to.OnceWindow <= s.Settings.OnceWindow {
 		return c, err
 	}

@@ -27,3 +27,22 @@ func TestScrubEveryNeedsAllMembers(t *testing.T) {
 		}
 	}
 }
+
+func TestPurgeEveryNeedsAllMembers(t *testing.T) {
+	for _, wire := range []uint32{11, 12} {
+		for every, isDefault := range map[time.Duration]bool{0: false, time.Hour: false, 7 * 24 * time.Hour: true} {
+			s, m := firstState(t), Member{Name: "m", Capabilities: ReleaseCapabilities, WireVersion: wire}
+			s.Members = map[ring.MemberID]Member{memberID(1): m}
+			s.Settings.PurgeEvery = every
+			c, refusal := s.ChangeSettings(s.Settings, time.Time{})
+			for _, err := range []error{refusal, refusalOf(s, c), s.CheckFitsRelease(m)} {
+				if (err == nil) != (isDefault || wire == 12) {
+					t.Errorf("%v with version %d: %v", every, wire, err)
+				}
+			}
+			if encoded, err := json.Marshal(s.Settings); err != nil || strings.Contains(string(encoded), "purge") == isDefault {
+				t.Errorf("%s: %v", encoded, err)
+			}
+		}
+	}
+}

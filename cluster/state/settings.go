@@ -77,6 +77,8 @@ type Settings struct {
 	BackupWholeTransactions bool `json:"backup_whole_transactions"`
 	// ScrubEvery is how often each member reads all that it stores, to find corruption. With 0, no scrub is scheduled.
 	ScrubEvery time.Duration `json:"scrub_every"`
+	// PurgeEvery is how often each member removes old values from its files. With 0, no purge is scheduled.
+	PurgeEvery time.Duration `json:"purge_every"`
 }
 
 // DefaultSettings returns the settings of a new cluster.
@@ -88,7 +90,7 @@ func DefaultSettings() Settings {
 		AntiEntropyEvery: time.Minute, TransferRate: 64 << 20, TransferConcurrency: 8, DiskReserveBytes: 512 << 20,
 		OnceWindow: 2 * time.Hour, OnceIDsMax: 1000, OnceRecordsMax: 1_000_000,
 		BackupEvery: time.Hour, BackupFullEvery: 24 * time.Hour, BackupKeep: 14 * 24 * time.Hour,
-		BackupWholeTransactions: true, ScrubEvery: 7 * 24 * time.Hour,
+		BackupWholeTransactions: true, ScrubEvery: 7 * 24 * time.Hour, PurgeEvery: 7 * 24 * time.Hour,
 	}
 }
 
@@ -100,6 +102,8 @@ const (
 	antiEntropyEveryMin = time.Second
 	// scrubEveryMin is the lowest ScrubEvery. Members check once a second whether a scrub is due.
 	scrubEveryMin = time.Second
+	// purgeEveryMin is the lowest PurgeEvery, for the same reason.
+	purgeEveryMin = time.Second
 	// onceWindowMin is the lowest OnceWindow. It is longer than a request and one retry with the
 	// default timeout.
 	onceWindowMin = 10 * time.Second
@@ -140,6 +144,8 @@ func (s Settings) Validate() error {
 		return replica.Invalid("version_floor", "is %d: use 0 to %d", s.VersionFloor, int64(VersionFloorMax))
 	case s.ScrubEvery != 0 && s.ScrubEvery < scrubEveryMin:
 		return replica.Invalid("scrub_every", "is %v: use 0 for never, or %v or more", s.ScrubEvery, scrubEveryMin)
+	case s.PurgeEvery != 0 && s.PurgeEvery < purgeEveryMin:
+		return replica.Invalid("purge_every", "is %v: use 0 for never, or %v or more", s.PurgeEvery, purgeEveryMin)
 	case s.OnceWindow < onceWindowMin:
 		return replica.Invalid("once_window", "is %v: use %v or more", s.OnceWindow, onceWindowMin)
 	case s.AntiEntropyEvery != 0 && s.AntiEntropyEvery < antiEntropyEveryMin:
@@ -199,8 +205,18 @@ func (s Settings) CheckSizes(before Settings) error {
 
 func (s Settings) changesScrub() bool { return s.ScrubEvery != DefaultSettings().ScrubEvery }
 
+func (s Settings) changesPurge() bool { return s.PurgeEvery != DefaultSettings().PurgeEvery }
+
+// checkAllKnow returns an error of KindPrecondition if some member's release can't read the settings.
+func (s *State) checkAllKnow(settings Settings) error {
+	if !settings.changesPurge() {
+		return nil
+	}
+	return s.checkAllHave(CapabilityPurges, "without purge_every")
+}
+
 // MarshalJSON leaves out the three settings of exactly-once delivery if they all have their
-// defaults, and likewise those of backups and of scrubs. Releases without these settings can then
+// defaults, and likewise those of backups, scrubs and purges. Releases without these settings can then
 // read the rest.
 func (s Settings) MarshalJSON() ([]byte, error) {
 	type plain Settings
@@ -214,6 +230,7 @@ func (s Settings) MarshalJSON() ([]byte, error) {
 		BackupFullEvery *time.Duration `json:"backup_full_every,omitempty"`
 		BackupKeep      *time.Duration `json:"backup_keep,omitempty"`
 		ScrubEvery      *time.Duration `json:"scrub_every,omitempty"`
+		PurgeEvery      *time.Duration `json:"purge_every,omitempty"`
 
 		BackupWholeTransactions *bool `json:"backup_whole_transactions,omitempty"`
 	}{plain: plain(s)}
@@ -233,6 +250,9 @@ func (s Settings) MarshalJSON() ([]byte, error) {
 	}
 	if s.changesScrub() {
 		out.ScrubEvery = &s.ScrubEvery
+	}
+	if s.changesPurge() {
+		out.PurgeEvery = &s.PurgeEvery
 	}
 	return json.Marshal(out)
 }
@@ -254,6 +274,9 @@ func (s *Settings) UnmarshalJSON(src []byte) error {
 // unless the current settings equal it. raisedAt is Command.WindowRaisedAt.
 func (s *State) updateSettings(were *Settings, to Settings, raisedAt int64) error {
 	if err := to.Validate(); err != nil {
+		return err
+	}
+	if err := s.checkAllKnow(to); err != nil {
 		return err
 	}
 	if were != nil && *were != s.Settings {

@@ -78,8 +78,8 @@ func New(c Config) *Machine {
 	return m
 }
 
-// Event is an input to [Machine.Step]: one of [Look], [Done], [Noticed], [Compare], [CheckTree] and
-// [StartScrub].
+// Event is an input to [Machine.Step]: one of [Look], [Done], [Noticed], [Compare], [CheckTree],
+// [Sweep] and [StartScrub].
 type Event interface{ event() }
 
 // Look is the event that makes the machine start any work that is due. The caller sends one soon
@@ -164,6 +164,8 @@ func (m *Machine) Step(now time.Time, e Event) []Action {
 		m.compare(e)
 	case CheckTree:
 		m.checkTree(e)
+	case Sweep:
+		m.sweepOwned(e)
 	case StartScrub:
 		m.askForScrub(e)
 	}

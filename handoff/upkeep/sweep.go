@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/replica"
@@ -17,11 +18,18 @@ type expirySweepState struct {
 	// expiry sweeps overrun their interval, and falls after each one that finishes on time.
 	doublings int
 	isLate    bool // the last sweep has outlasted its interval
-	// unfinishedSince is when the first sweep began after the last complete one, or zero. hasFailed is
-	// set if the present sweep has left expired keys behind.
+	// unfinishedSince is when the first sweep began after the last complete one, or zero.
 	unfinishedSince time.Time
-	hasFailed       bool
 }
+
+// Sweep is an event: the machine deletes the expired keys of all partitions that the member owns,
+// beside its regular sweeps.
+type Sweep struct {
+	// The field Then is a callback that learns whether no expired key was left behind.
+	Then func(isComplete bool)
+}
+
+func (Sweep) event() {}
 
 // Delete is an action: delete a key, as a client would.
 type Delete struct{ Write replica.Write }
@@ -66,23 +74,12 @@ func (m *Machine) startSweep() {
 	}
 	s.running = true
 	s.isLate = false
-	s.hasFailed = false
 	if s.unfinishedSince.IsZero() {
 		s.unfinishedSince = m.now
 	}
-	each(1, partitions(m.ring()), func(p ring.PartitionID, done func()) {
-		if !m.sweeps(p) {
-			done()
-			return
-		}
-		m.advanceSweep(&partitionExpirySweep{
-			partition: p,
-			question:  replica.Expired{By: by, Limit: m.config.Pages.Sweep},
-			then:      done,
-		})
-	}, func() {
+	m.sweepPartitions(by, m.sweeps, func(isComplete bool) {
 		s.running = false
-		if !s.hasFailed {
+		if isComplete {
 			s.unfinishedSince = time.Time{}
 		}
 		if s.isLate {
@@ -91,6 +88,33 @@ func (m *Machine) startSweep() {
 			s.doublings = max(s.doublings-1, 0)
 		}
 	})
+}
+
+func (m *Machine) sweepOwned(e Sweep) {
+	by, known := m.look.ExpiredBy()
+	if !known {
+		e.Then(false)
+		return
+	}
+	owns := func(p ring.PartitionID) bool { return slices.Contains(m.ring().Owners(p), m.config.Self) }
+	m.sweepPartitions(by, owns, e.Then)
+}
+
+// sweepPartitions deletes the keys that have expired by the given time, in the selected partitions.
+func (m *Machine) sweepPartitions(by time.Time, selects func(ring.PartitionID) bool, then func(isComplete bool)) {
+	isComplete := true
+	each(1, partitions(m.ring()), func(p ring.PartitionID, done func()) {
+		if !selects(p) {
+			done()
+			return
+		}
+		s := &partitionExpirySweep{partition: p, question: replica.Expired{By: by, Limit: m.config.Pages.Sweep}}
+		s.then = func() {
+			isComplete = isComplete && !s.hasFailed
+			done()
+		}
+		m.advanceSweep(s)
+	}, func() { then(isComplete) })
 }
 
 // sweeps reports whether this member deletes the expired values of p. That is the job of the first
@@ -113,6 +137,7 @@ type partitionExpirySweep struct {
 
 	isListing bool // a page request is in flight
 	isOver    bool // no further page is asked for
+	hasFailed bool // expired keys were left behind
 	// waiting holds the deletions from the last page that have not started. The field largest is the
 	// size of that page's largest object, and serves as the size estimate for each.
 	waiting []replica.Write
@@ -152,7 +177,7 @@ func (m *Machine) listExpired(s *partitionExpirySweep) {
 	s.isListing = true
 	askOwn(m, s.partition, s.question, func(a replica.ExpiredAnswer, ok bool) {
 		if !ok {
-			m.sweeping.hasFailed = true
+			s.hasFailed = true
 		}
 		s.isListing = false
 		s.isOver = a.Next == ""
@@ -176,7 +201,7 @@ func (m *Machine) deleteNext(s *partitionExpirySweep) {
 		s.bytes -= bytes
 		// A failed condition means that the key has been written again.
 		if d.Err != nil && replica.KindOf(d.Err) != replica.KindPrecondition {
-			m.sweeping.hasFailed = true
+			s.hasFailed = true
 		}
 		if d.Err != nil {
 			s.failed++

@@ -19,11 +19,12 @@ func diskTo(d reports.Disk) *ringdv1.Disk {
 		return nil
 	}
 	out := &ringdv1.Disk{
-		FreeBytes:    uint64(max(0, d.FreeBytes)),
-		ReserveBytes: uint64(max(0, d.ReserveBytes)),
-		State:        diskOK,
-		VnodesFailed: uint32(d.FailedVnodes),
-		StoreBytes:   uint64(max(0, d.StoreBytes)),
+		FreeBytes:        uint64(max(0, d.FreeBytes)),
+		ReserveBytes:     uint64(max(0, d.ReserveBytes)),
+		State:            diskOK,
+		PurgedUpToUnixMs: d.Purge.UpToMillis,
+		VnodesFailed:     uint32(d.FailedVnodes),
+		StoreBytes:       uint64(max(0, d.StoreBytes)),
 	}
 	if d.Full {
 		out.State = diskFull

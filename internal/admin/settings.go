@@ -122,6 +122,10 @@ var settingsTable = []setting{
 		"scrub_every", kindDuration, "how often a member reads all its data to find corruption; 0 is never",
 		func(s *state.Settings) any { return &s.ScrubEvery },
 	},
+	{
+		"purge_every", kindDuration, "how often a member erases deleted values from its files; 0 is never",
+		func(s *state.Settings) any { return &s.PurgeEvery },
+	},
 }
 
 // GetSettings implements ringdv1.AdminServer.

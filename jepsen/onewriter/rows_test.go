@@ -25,7 +25,7 @@ var withoutRow = map[string][]string{
 	"they neither change nor read keys": {
 		"Accounts", "UserLimits", "Backups", "Cuts", "GossipKeys", "Monitor", "Stops", "Groups", "GroupOwners", "Feeds/DeleteGroup", "Indexes/IndexProgress",
 		"Admin/Status", "Admin/Ring", "Admin/Members", "Admin/Abort", "Admin/Cancel", "Admin/RemoveMember", "Admin/Transfers",
-		"Admin/ListBucketTypes", "Admin/DescribeBucketType", "Admin/GetSettings", "Admin/CheckTrees", "Admin/Inspect", "Scrubs",
+		"Admin/ListBucketTypes", "Admin/DescribeBucketType", "Admin/GetSettings", "Admin/CheckTrees", "Admin/Inspect", "Scrubs", "Purges",
 		"GET /index-progress", "GET /status", "GET /openapi.json",
 		"GET /types", "GET /types/{type}", "GET /alarms", "GET /whoami",
 		"Polls/RenewReader", "POST /groups/{group}/renew", "POST /buckets/{bucket}/groups/{group}/renew",

@@ -69,9 +69,9 @@ func (s *blobStore) checkRepair(lostMax int) {
 	if lost := s.check(); lost > lostMax || fatals == 0 {
 		s.t.Errorf("%d keys are lost, after %d findings", lost, fatals)
 	}
-	s.shrink()
+	s.purge()
 	s.write(0, len(s.want), 5, 0)
-	s.shrink()
+	s.purge()
 	s.check()
 	s.scrub()
 	if s.fatals.Load() != fatals {
@@ -104,9 +104,9 @@ func TestCorruptBlobFile(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) {
 						s := newBlobStore(t, vfs.NewMem())
 						s.write(0, keys, 1, blobValueBytes)
-						s.shrink()
+						s.purge()
 						s.write(1, rewrites*keys, 3, 0)
-						s.shrink()
+						s.purge()
 						s.harm(".blob", c.change)
 						s.reopen()
 						find(s)
@@ -122,7 +122,7 @@ func TestRepairOfBlobFileKeepsNewerValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newBlobStore(t, vfs.NewMem())
 		s.write(0, 10, 1, blobValueBytes)
-		s.shrink()
+		s.purge()
 		s.write(0, 1, 1, blobValueBytes)
 		s.harm(".blob", flip(100))
 		s.reopen()
@@ -135,7 +135,7 @@ func TestOutageOfTheDiskCostsNoBlobFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newBlobStore(t, vfs.NewMem())
 		s.write(0, 10, 1, blobValueBytes)
-		s.shrink()
+		s.purge()
 		s.harm(".blob", flip(100))
 		s.reopen()
 		s.scrub()
@@ -199,7 +199,7 @@ func TestCrashDuringRepairOfBlobFile(t *testing.T) {
 		disk := vfs.NewCrashableMem()
 		s := newBlobStore(t, disk)
 		s.write(0, 30, 1, blobValueBytes)
-		s.shrink()
+		s.purge()
 		s.harm(".blob", flip(-1000))
 		s.reopen()
 		s.scrub()
@@ -230,7 +230,7 @@ func TestDiskFailsDuringBlobRewrite(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newBlobStore(t, disk)
 			s.write(0, 10, 1, blobValueBytes)
-			s.shrink()
+			s.purge()
 			s.write(0, 1, 1, 0)
 			want = s.want
 		})
@@ -247,7 +247,7 @@ func TestDiskFailsDuringBlobRewrite(t *testing.T) {
 		}
 		ended, err := Open(testDir, o)
 		if err == nil {
-			err = ended.Shrink(ctx)
+			err = ended.Purge(ctx, PurgeState{}, 0, unpaced)
 		}
 		if !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
@@ -255,7 +255,7 @@ func TestDiskFailsDuringBlobRewrite(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newBlobStore(t, disk.CrashClone(vfs.CrashCloneCfg{}))
 			s.want = want
-			s.shrink()
+			s.purge()
 			if s.check() > 0 || s.KeepsDamagedTables() != (kind == errorfs.OpFileReadAt) {
 				t.Errorf("lost are %q; a file was repaired: %v", s.Damaged(), s.KeepsDamagedTables())
 			}

@@ -25,8 +25,6 @@ const (
 	extraCompactionsMax = 4
 	// rewritePause is the backoff after a failed rewrite. Without it, Pebble would retry immediately.
 	rewritePause = 10 * time.Second
-	// garbageCheckEvery is how often Reclaim checks whether the rewrites are done.
-	garbageCheckEvery = 50 * time.Millisecond
 )
 
 // blobRewriteController controls Pebble's garbage collection of blob files. Pebble rewrites one file at a time.
@@ -38,6 +36,10 @@ type blobRewriteController struct {
 	// urgent counts the running calls of Store.Reclaim that found the disk short of space. The field
 	// waiting counts those that are blocked in blobRewriteController.await.
 	urgent, waiting atomic.Int64
+	// isWanted is true while rewriteOne waits for a rewrite to begin. The field ended counts the rewrites
+	// that have ended without a failure.
+	isWanted atomic.Bool
+	ended    atomic.Uint64
 	// garbageBits is the share of garbage after the last compaction or rewrite, as math.Float64bits.
 	garbageBits atomic.Uint64
 	// input is the number of the blob file that is being rewritten, and output is the file that will
@@ -59,6 +61,8 @@ func (r *blobRewriteController) garbageAllowed() float64 {
 	switch {
 	case !r.isAllowed.Load(), failure != nil && time.Since(failure.at) < rewritePause:
 		return 1
+	case r.isWanted.Load():
+		return 0
 	case r.waiting.Load() > 0:
 		return urgentGarbageMax
 	}
@@ -106,6 +110,7 @@ func (r *blobRewriteController) measureGarbage(db *pebble.DB) {
 }
 
 func (r *blobRewriteController) begin(i pebble.BlobFileRewriteInfo) {
+	r.isWanted.Store(false)
 	r.input.Store(uint64(i.Input.DiskFileNum))
 }
 
@@ -116,6 +121,7 @@ func (r *blobRewriteController) end(i pebble.BlobFileRewriteInfo) {
 	r.writtenBytes.Add(i.Output.Size)
 	output := r.output.Swap(nil)
 	if i.Err == nil || errors.Is(i.Err, pebble.ErrCancelledCompaction) {
+		r.ended.Add(1)
 		return
 	}
 	if output != nil {
@@ -139,20 +145,31 @@ func (r *blobRewriteController) await(ctx context.Context, db *pebble.DB) error 
 		return err
 	}
 	rewritesMax := m.Compact.BlobFileRewriteCount + int64(m.BlobFiles.LiveCount)
-	for {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(garbageCheckEvery):
-		}
-		m = db.Metrics()
+	return poll(ctx, func() (bool, error) {
 		if failure := r.lastFailure.Load(); failure != nil {
-			return failure.err
+			return false, failure.err
 		}
-		if !hasGarbage(m) || m.Compact.BlobFileRewriteCount >= rewritesMax {
-			return nil
+		m := db.Metrics()
+		return !hasGarbage(m) || m.Compact.BlobFileRewriteCount >= rewritesMax, nil
+	})
+}
+
+// rewriteOne has Pebble rewrite a file, however little garbage there is. It returns when a rewrite has
+// ended, which may have begun earlier, or when there is no garbage.
+func (r *blobRewriteController) rewriteOne(ctx context.Context, db *pebble.DB) error {
+	ended := r.ended.Load()
+	r.lastFailure.Store(nil)
+	r.isWanted.Store(true)
+	defer r.isWanted.Store(false)
+	return poll(ctx, func() (bool, error) {
+		if failure := r.lastFailure.Load(); failure != nil {
+			return false, failure.err
 		}
-	}
+		if r.isWanted.Load() {
+			_ = db.NewSnapshot().Close() // makes Pebble check for pending rewrites, and never fails
+		}
+		return r.ended.Load() > ended || garbageShare(db.Metrics()) == 0, nil
+	})
 }
 
 func hasGarbage(m *pebble.Metrics) bool { return garbageShare(m) > urgentGarbageMax }

@@ -105,7 +105,7 @@ func (b *blobFS) createRewritten(path string) (vfs.File, error) {
 // checkSpace returns an error unless there is space for a write of the given size, and for all
 // writes up to the next check.
 func (f *rewrittenBlob) checkSpace(size int) error {
-	return f.fs.checkSpace(f.path, f.fs.reserveBytes()+int64(size)+2*spaceCheckBytes)
+	return f.fs.checkSpace(f.fs.PathDir(f.path), f.fs.reserveBytes()+int64(size)+2*spaceCheckBytes)
 }
 
 func (f *rewrittenBlob) Write(p []byte) (int, error) {

@@ -78,24 +78,14 @@ type blobFile struct{ id, number, size uint64 }
 
 // visitBlobFiles calls visit for each blob file in use. Pebble removes none of them meanwhile.
 func visitBlobFiles(db *pebble.DB, visit func(blobFile)) error {
-	for {
-		// The blob files are listed only in Pebble's "version", its snapshot of the LSM tree's files. A
-		// version may be read only while an iterator holds a reference to it.
-		version := db.DebugCurrentVersion()
-		it, err := db.NewIter(nil)
-		if err != nil {
-			return err
-		}
-		if version == db.DebugCurrentVersion() {
-			for f := range version.BlobFiles.All() {
-				visit(blobFile{id: uint64(f.FileID), number: uint64(f.Physical.FileNum), size: f.Physical.Size})
-			}
-			return it.Close()
-		}
-		if err := it.Close(); err != nil {
-			return err
-		}
+	version, pin, err := pinVersion(db, db.DebugCurrentVersion)
+	if err != nil {
+		return err
 	}
+	for f := range version.BlobFiles.All() {
+		visit(blobFile{id: uint64(f.FileID), number: uint64(f.Physical.FileNum), size: f.Physical.Size})
+	}
+	return pin.Close()
 }
 
 // findBlobFile returns the blob file with the given name, or nil if it is not in use.

@@ -91,9 +91,9 @@ func (s *blobStore) flush() {
 	synctest.Wait()
 }
 
-func (s *blobStore) shrink() {
+func (s *blobStore) purge() {
 	s.t.Helper()
-	s.must(s.Shrink(s.t.Context()))
+	s.must(s.Purge(s.t.Context(), PurgeState{}, 0, unpaced))
 	synctest.Wait()
 }
 
@@ -126,7 +126,7 @@ func TestBlobFilesAreCountedAndFreed(t *testing.T) {
 			t.Error("another keyspace has a blob file")
 		}
 		s.write(0, keys, 1, blobValueBytes)
-		s.shrink()
+		s.purge()
 		if m := s.Metrics(); m.FlushedBytes < live || m.CompactedBytes > live/10 {
 			t.Errorf("%d bytes were flushed, and %d compacted", m.FlushedBytes, m.CompactedBytes)
 		}
@@ -143,7 +143,7 @@ func TestBlobFilesAreCountedAndFreed(t *testing.T) {
 			t.Errorf("blob files take %d bytes; the estimate is %d (%v), and the metrics are %+v", size, estimate, err, m)
 		}
 		s.write(0, keys, 10, 0)
-		s.shrink()
+		s.purge()
 		if size := s.blobBytes(); size > live*95/100 {
 			t.Errorf("after a tenth was deleted, blob files take %d bytes of %d", size, live)
 		}

@@ -169,7 +169,7 @@ func crashAtEverySync(t *testing.T, seed uint64) {
 		}
 		if seed == 2 && n == batches/2 { // old logs are removed for a while, and then written over again
 			waiting.Go(func() {
-				if err := store.Shrink(t.Context()); err != nil {
+				if err := store.Purge(t.Context(), PurgeState{}, 0, unpaced); err != nil {
 					t.Error(err)
 				}
 			})

@@ -163,7 +163,7 @@ func (s *twoFiles) wantRepair(lostMin, lostMax int) {
 		s.t.Errorf("%d keys are lost after %d repairs, want %d to %d", lost, s.repairs.Load(), lostMin, lostMax)
 	}
 	s.write(300, 700, 15, 0)
-	s.shrink()
+	s.purge()
 	s.reopen()
 	s.check()
 	if s.fatals.Load() != fatals {
@@ -296,7 +296,7 @@ func TestSmallTableIsGivenUp(t *testing.T) {
 				s.options.FS = copyOfStore(s)
 				s.harm(".sst", func(file []byte) []byte { return file[:0] })
 				s.reopen()
-				s.shrink()
+				s.purge()
 				if lost := s.Damaged(); len(lost) != 1 || !bytes.Equal(lost[0].Lower, []byte("a")) {
 					t.Errorf("lost are %q", lost)
 				}

@@ -53,9 +53,14 @@ func (s *Store) removeFlushedLogs() error {
 	}
 	s.wal.reuse.Lock()
 	defer s.wal.reuse.Unlock()
+	return s.removeFiles(paths)
+}
+
+// removeFiles removes old files, unless Pebble has done so.
+func (s *Store) removeFiles(paths []string) error {
 	for _, path := range paths {
 		if err := s.wal.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("storage: removing an old log: %w", err)
+			return fmt.Errorf("storage: removing an old file: %w", err)
 		}
 	}
 	return nil
@@ -93,21 +98,8 @@ func (s *Store) flush(ctx context.Context) error {
 	}
 }
 
-// Shrink gives back all space that the store does not need, however much space the disk has. It is
-// for a store that has become idle: it may rewrite every table, and the next log gets no space in
-// advance. Only one call may run at a time.
-func (s *Store) Shrink(ctx context.Context) error {
-	s.wal.isShrinking.Store(true)
-	defer s.wal.isShrinking.Store(false)
-	all := storage.AllRange()
-	return errors.Join(s.ShrinkLogs(ctx), s.Reclaim(ctx, all.Lower, all.Upper))
-}
-
-// isShort reports whether the disk is short of space, or Store.Shrink is running.
+// isShort reports whether the disk is short of space.
 func (c *walFS) isShort() bool {
-	if c.isShrinking.Load() {
-		return true
-	}
 	free, err := freeBytes(c, c.dir)
 	return err == nil && free < lowSpaceFactor*c.reserve()
 }

@@ -48,7 +48,7 @@ func (s *Store) Metrics() Metrics {
 	// Pebble's total leaves out the blob files that existed when the store was opened, so add them.
 	out.DiskBytes += m.BlobFiles.LiveSize - m.BlobFiles.Local.LiveSize
 	// Pebble does not count the space that is allocated beyond the end of a log, and still counts the
-	// logs that ShrinkLogs has removed.
+	// logs that removeFlushedLogs has removed.
 	counted := m.WAL.ObsoletePhysicalSize + max(m.WAL.Size, m.WAL.PhysicalSize)
 	allocated := s.wal.allocatedBytes()
 	out.LogRoomBytes = allocated - min(allocated, counted)

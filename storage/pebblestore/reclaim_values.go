@@ -11,12 +11,13 @@ import (
 // valuesPerDeletionMax is how many keys of large values ReclaimValues may rewrite for each deleted one.
 const valuesPerDeletionMax = 100
 
-// ReclaimValues is Reclaim for the large values (see storage.ValuesRange). It does nothing until
-// about one in a hundred is deleted, so a store with few writes can call it regularly.
+// ReclaimValues frees the space of deleted large values (see storage.ValuesRange). It does nothing until
+// about one in a hundred is deleted, so a store can call it regularly. It is paced like Purge, unless
+// the disk is short of space.
 //
 // It needs no estimate of the deleted bytes. It compacts tables that mostly have only keys. Pebble
 // then knows the garbage in each blob file, and removes or rewrites those files that are worth it.
-func (s *Store) ReclaimValues(ctx context.Context) error {
+func (s *Store) ReclaimValues(ctx context.Context, pace func(PurgeStep) error) error {
 	if !s.gate.Enter() {
 		return storage.ErrClosed
 	}
@@ -39,7 +40,12 @@ func (s *Store) ReclaimValues(ctx context.Context) error {
 	if max(counted, flushedDeletions)*valuesPerDeletionMax <= entries {
 		return nil
 	}
-	if err := s.Reclaim(ctx, blobKeyRange.Lower, blobKeyRange.Upper); err != nil {
+	if s.wal.isShort() {
+		err = s.Reclaim(ctx, blobKeyRange.Lower, blobKeyRange.Upper)
+	} else {
+		err = (&purge{store: s, keys: blobKeyRange, pace: pace}).compactTables(ctx)
+	}
+	if err != nil {
 		return err
 	}
 	s.valueDeletions.Add(-counted)

@@ -14,13 +14,13 @@ func TestReclaimValues(t *testing.T) {
 			s := newBlobStore(t, vfs.NewMem())
 			reclaim := func() (hasWorked bool) {
 				before := s.Metrics()
-				s.must(s.ReclaimValues(t.Context()))
+				s.must(s.ReclaimValues(t.Context(), unpaced))
 				synctest.Wait()
 				return s.Metrics().Flushes > before.Flushes || s.Metrics().Compactions > before.Compactions
 			}
 			s.write(0, keys, 1, blobValueBytes)
 			s.write(0, keys, 40, 100*blobValueBytes) // five values have most of the bytes
-			s.shrink()
+			s.purge()
 			full := s.blobBytes()
 			s.write(1, 2, 1, 0)
 			if reclaim() {

@@ -467,8 +467,8 @@ func TestShrinkLogsKeepsUnflushedWrites(t *testing.T) {
 	})
 }
 
-// TestShrink: a store whose keys are deleted gives back its tables and its logs, although the disk has room.
-func TestShrink(t *testing.T) {
+// TestPurgeFreesSpace: a store whose keys are deleted gives back its tables and its logs, although the disk has room.
+func TestPurgeFreesSpace(t *testing.T) {
 	disk := newSmallDisk(t, 1<<30)
 	o := roomOptions(t, disk)
 	o.ReserveBytes = func() int64 { return 1 << 20 }
@@ -486,7 +486,7 @@ func TestShrink(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(commit.Wait(), s.Shrink(t.Context())); err != nil {
+	if err := errors.Join(commit.Wait(), s.Purge(t.Context(), PurgeState{}, 0, unpaced)); err != nil {
 		t.Fatal(err)
 	}
 	if data, logs := s.Metrics().DataBytes, bytesOf(t, disk, ".log"); data > 4<<10 || logs > logsBefore/8 {

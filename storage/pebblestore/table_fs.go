@@ -3,6 +3,7 @@ package pebblestore
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -33,6 +34,8 @@ type tableFS struct {
 	reserve func() int64  // Options.ReserveBytes
 	closing chan struct{} // closed with the store, to interrupt the pauses
 	yields  yieldPolicy
+	// raisedReserve replaces a lower reserve during a step of a purge.
+	raisedReserve atomic.Int64
 	// readFailed is called for each failed read that is no corruption, which Pebble reports itself.
 	readFailed func(path string, err error)
 
@@ -150,12 +153,12 @@ func (t *tableFS) reserveBytes() int64 {
 	if t.mu.reclaims > 0 {
 		return min(reserve, t.mu.reserveMax)
 	}
-	return reserve
+	return max(reserve, t.raisedReserve.Load())
 }
 
-// checkSpace returns an error if less than the reserve is free.
-func (t *tableFS) checkSpace(name string, reserve int64) error {
-	free, err := freeBytes(t, t.PathDir(name))
+// checkSpace returns an error if less than the reserve is free in dir.
+func (t *tableFS) checkSpace(dir string, reserve int64) error {
+	free, err := freeBytes(t, dir)
 	if err != nil || free >= reserve {
 		return nil // if the free space is unknown, the reserve is not enforced
 	}
@@ -187,7 +190,7 @@ func (t *tableOutputFile) Write(p []byte) (int, error) {
 	t.uncheckedBytes += len(p)
 	if t.category == compactionWrites && t.uncheckedBytes >= spaceCheckBytes {
 		t.uncheckedBytes = 0
-		if err := t.fs.checkSpace(t.name, t.fs.reserveBytes()); err != nil {
+		if err := t.fs.checkSpace(t.fs.PathDir(t.name), t.fs.reserveBytes()); err != nil {
 			t.fs.notifyNoSpace()
 			return 0, t.fs.delayIfFull(err)
 		}

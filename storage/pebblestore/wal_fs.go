@@ -23,8 +23,8 @@ type walFS struct {
 	reserve func() int64 // Options.ReserveBytes
 	// reuse is held while an old log is reused or removed.
 	reuse sync.Mutex
-	// isShrinking is true during Store.Shrink, when no space is preallocated for new logs.
-	isShrinking atomic.Bool
+	// refusesReuse is true while a purge replaces the logs. A reused file keeps the end of its old log.
+	refusesReuse atomic.Bool
 	// failed is called with each write or sync error once the store is open (walFS.running). Until
 	// then, Open returns the error instead.
 	failed  func(error)
@@ -65,11 +65,11 @@ func (c *walFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 func (c *walFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	c.reuse.Lock()
 	defer c.reuse.Unlock()
-	// Store.ShrinkLogs may have removed the old log, or a job that removes old *.log files.
+	// Store.removeFlushedLogs may have removed the old log, or a job that removes old *.log files.
 	if _, err := c.Stat(oldname); errors.Is(err, os.ErrNotExist) {
 		return c.Create(newname, category)
 	}
-	if c.isShort() {
+	if c.refusesReuse.Load() || c.isShort() {
 		if err := c.Remove(oldname); err != nil {
 			return nil, c.check(err)
 		}

@@ -32,6 +32,7 @@ var scenarios = []scenario{
 	{"faulty_handlers", faultyHandlers, []string{"timers_late", "messages_late", "handler_stuck", "entity_failing"}},
 	{"failing_comparisons", failingComparisons, []string{"repair_behind"}},
 	{"waiting_scrub", waitingScrub, []string{"scrub_failing"}},
+	{"slow_purge", slowPurge, []string{"purge_late"}},
 	{"unfinished_upgrade", unfinishedUpgrade, []string{"mixed_versions"}},
 	{"slow_disk", slowDisk, []string{"disk_slow", "requests_slow", "queue_saturated"}},
 	{"unreadable_disk", unreadableDisk, []string{"disk_failing"}},

@@ -164,3 +164,14 @@ func waitingScrub(t *trial) {
 		restarts: true,
 	})
 }
+
+func slowPurge(t *trial) {
+	t.start(1)
+	t.set("purge_every", "5s")
+	t.show(problem{
+		what:   "purges take minutes at the lowest transfer_rate",
+		cause:  func() { t.set("transfer_rate", "64KiB") },
+		mend:   func() { t.set("transfer_rate", "64MiB") },
+		raises: []alarm{{"purge_late", "m0", "its files may have values that were deleted"}},
+	})
+}

@@ -414,9 +414,11 @@ type Disk struct {
 	// vnodes_failed is how many vnodes refuse requests because the disk returned errors.
 	VnodesFailed uint32 `protobuf:"varint,4,opt,name=vnodes_failed,json=vnodesFailed,proto3" json:"vnodes_failed,omitempty"`
 	// store_bytes is how much space the member's store takes.
-	StoreBytes    uint64 `protobuf:"varint,5,opt,name=store_bytes,json=storeBytes,proto3" json:"store_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	StoreBytes uint64 `protobuf:"varint,5,opt,name=store_bytes,json=storeBytes,proto3" json:"store_bytes,omitempty"`
+	// purged_up_to_unix_ms is as in DescribePurgeResponse.
+	PurgedUpToUnixMs int64 `protobuf:"varint,6,opt,name=purged_up_to_unix_ms,json=purgedUpToUnixMs,proto3" json:"purged_up_to_unix_ms,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Disk) Reset() {
@@ -480,6 +482,13 @@ func (x *Disk) GetVnodesFailed() uint32 {
 func (x *Disk) GetStoreBytes() uint64 {
 	if x != nil {
 		return x.StoreBytes
+	}
+	return 0
+}
+
+func (x *Disk) GetPurgedUpToUnixMs() int64 {
+	if x != nil {
+		return x.PurgedUpToUnixMs
 	}
 	return 0
 }
@@ -2584,7 +2593,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"used_bytes\x18\x01 \x01(\x04R\tusedBytes\x12\x1f\n" +
 	"\vlimit_bytes\x18\x02 \x01(\x04R\n" +
-	"limitBytes\"\xa6\x01\n" +
+	"limitBytes\"\xd6\x01\n" +
 	"\x04Disk\x12\x1d\n" +
 	"\n" +
 	"free_bytes\x18\x01 \x01(\x04R\tfreeBytes\x12#\n" +
@@ -2592,7 +2601,8 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x05state\x18\x03 \x01(\tR\x05state\x12#\n" +
 	"\rvnodes_failed\x18\x04 \x01(\rR\fvnodesFailed\x12\x1f\n" +
 	"\vstore_bytes\x18\x05 \x01(\x04R\n" +
-	"storeBytes\"%\n" +
+	"storeBytes\x12.\n" +
+	"\x14purged_up_to_unix_ms\x18\x06 \x01(\x03R\x10purgedUpToUnixMs\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05fresh\x18\x01 \x01(\bR\x05fresh\"\xb0\x05\n" +
 	"\x0eStatusResponse\x12\x1d\n" +

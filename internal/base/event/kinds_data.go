@@ -41,6 +41,7 @@ var (
 		"the disk space of a dropped partition could not be freed yet").perMinute(2)
 	ReclaimFailed = warning("reclaim_failed",
 		"the disk space of deleted data could not be freed completely yet")
+	PurgeFailed      = warning("purge_failed", "a purge can't go on yet").perMinute(2)
 	RecordCorrupt    = failure("record_corrupt", "a record is corrupt").perMinute(20)
 	RecordRestored   = info("record_restored", "a corrupt record was restored from the other owners").perMinute(20)
 	RecordUnrestored = failure("record_unrestored", "a corrupt record could not be restored").perMinute(20)

@@ -23,7 +23,7 @@ func TestBlockCacheGetsTheMemoryThatRecordsLeave(t *testing.T) {
 	})
 	must(t, err)
 	var running sync.WaitGroup
-	running.Go(func() { d.Run(t.Context()) })
+	running.Go(func() { d.Run(t.Context(), nil) })
 	t.Cleanup(func() {
 		running.Wait()
 		must(t, d.Vnodes().Close())

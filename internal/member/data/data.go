@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"log/slog"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -69,6 +70,7 @@ type Store struct {
 	engine *pebblestore.Store
 	pool   *executor.Pool
 	disk   *diskMonitor
+	purger *purger
 	// storeMetrics has the engine's metrics, as readMetrics has last saved them.
 	storeMetrics atomic.Pointer[pebblestore.Metrics]
 	// typeSizes is the last result of WatchTypeSizes, or nil.
@@ -82,6 +84,14 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 		return nil, err
 	}
 	d := &Store{config: c, engine: engine, disk: newDiskMonitor(c.Dir.Path("."), c.Logger)}
+	d.purger = &purger{
+		store:    engine,
+		path:     filepath.Join(c.Dir.Path(datadir.StoreDir), purgeFile),
+		settings: func() state.Settings { return c.Node.State().Settings },
+		reaped:   func() int64 { return c.Metrics.Reaped.Load() },
+		log:      c.Logger,
+	}
+	d.purger.load()
 	if err := d.startVnodes(); err != nil {
 		return nil, errors.Join(err, engine.Close())
 	}
@@ -129,18 +139,10 @@ func (d *Store) notice(n vnode.Notice) {
 }
 
 // Run does the store's background work until ctx ends. It tells the vnodes how much free space the
-// disk has. It also frees the space of deleted data while the disk is full, and after many
-// deletions.
-func (d *Store) Run(ctx context.Context) {
+// disk has. It also frees the space of deleted data while the disk is full, and purges the store.
+func (d *Store) Run(ctx context.Context, m Maintenance) {
 	reserve := func() int64 { return d.config.Node.State().Settings.DiskReserveBytes }
 	reclaimer := &reclaimer{disk: d.disk, reclaim: d.reclaimAll, log: d.config.Logger}
-	shrinker := &shrinker{
-		reaped:        d.config.Metrics.Reaped.Load,
-		metrics:       d.engine.Metrics,
-		shrink:        d.engine.Shrink,
-		reclaimValues: d.engine.ReclaimValues,
-		log:           d.config.Logger,
-	}
 	var running sync.WaitGroup
 	running.Go(func() { clock.Every(ctx, time.Second, d.readMetrics) })
 	running.Go(func() { clock.Every(ctx, time.Second, d.resizeBlockCache) })
@@ -148,7 +150,7 @@ func (d *Store) Run(ctx context.Context) {
 	running.Go(func() { d.controlYielding(ctx) })
 	running.Go(func() { d.disk.watch(ctx, reserve, d.pool.Room) })
 	running.Go(func() { reclaimer.run(ctx) })
-	running.Go(func() { shrinker.run(ctx) })
+	running.Go(func() { d.purger.run(ctx, m) })
 	running.Go(func() { d.removeCorruptTables(ctx) })
 	running.Wait()
 }
@@ -192,6 +194,10 @@ func (d *Store) reclaimAll(ctx context.Context) error {
 	return errors.Join(d.engine.ShrinkLogs(ctx), d.engine.Reclaim(ctx, all.Lower, all.Upper))
 }
 
+// StartPurge asks for a purge that begins after this call. It returns the value that
+// reports.Purge.Completed reaches at the end of that purge.
+func (d *Store) StartPurge() (number uint64, _ error) { return d.purger.ask() }
+
 // Vnodes returns the executors that run the vnodes.
 func (d *Store) Vnodes() *executor.Pool { return d.pool }
 
@@ -210,6 +216,7 @@ func (d *Store) Disk() reports.Disk {
 	s := d.disk.state()
 	m := d.storeMetrics.Load()
 	s.StoreBytes = int64(m.DiskBytes - m.LogRoomBytes)
+	s.Purge = d.purger.status()
 	return s
 }
 

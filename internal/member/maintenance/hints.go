@@ -23,6 +23,12 @@ func (mr *Runner) AwaitHints(ctx context.Context) (left int64, _ error) {
 	if mr.store == nil {
 		return 0, nil
 	}
+	left, _, err := mr.awaitHints(ctx)
+	return left, err
+}
+
+// awaitHints is AwaitHints at a storage member. isLate says that some hints are for an owner that is up.
+func (mr *Runner) awaitHints(ctx context.Context) (left int64, isLate bool, _ error) {
 	began := clock.Now()
 	for p := range ring.PartitionID(mr.node.State().Ring.Partitions()) {
 		kept, canDeliver, err := mr.countHints(ctx, p)
@@ -30,11 +36,12 @@ func (mr *Runner) AwaitHints(ctx context.Context) (left int64, _ error) {
 			kept, canDeliver, err = mr.countHints(ctx, p)
 		}
 		if err != nil {
-			return 0, fmt.Errorf("counting the hints of partition %d: %w", p, err)
+			return 0, false, fmt.Errorf("counting the hints of partition %d: %w", p, err)
 		}
 		left += kept
+		isLate = isLate || canDeliver
 	}
-	return left, nil
+	return left, isLate, nil
 }
 
 // countHints returns how many hints this member keeps for p, and whether some are for an owner that is up.

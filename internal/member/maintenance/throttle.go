@@ -173,8 +173,8 @@ func (t *throttle) await(ctx context.Context, p handoff.Priority, bytes int) {
 	}
 }
 
-// AwaitBudget charges the given number of bytes of a backup to the I/O budget of background work. It
-// blocks until the budget allows that, or until ctx ends.
+// AwaitBudget charges the given number of bytes of a backup or a purge to the I/O budget of background
+// work. It blocks until the budget allows that, or until ctx ends.
 func (mr *Runner) AwaitBudget(ctx context.Context, bytes int) {
 	if mr.store == nil {
 		// Apply the current transfer_rate here. Run normally does, but gateways never call Run.

@@ -238,3 +238,11 @@ func TestCleanupIsBehindOnlyIfNoPassEnds(t *testing.T) {
 		w.want(t, "1180 raised cleanup_behind a", "1201 cleared cleanup_behind a")
 	}
 }
+
+func TestPurgeHasToBeRecent(t *testing.T) {
+	w := alarmState(t, 1)
+	w.run(100, func(r *reading.Reading) { r.Storage.Disk.Purge.Age = 10 * 24 * time.Hour })
+	w.run(100, func(r *reading.Reading) { r.Storage.Disk.Purge.Age = 11 * 24 * time.Hour })
+	w.run(100, healthy)
+	w.want(t, "160 raised purge_late a", "210 cleared purge_late a")
+}

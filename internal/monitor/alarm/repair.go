@@ -10,7 +10,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// repairRules defines the alarms about hinted handoff, anti-entropy, rebalancing and scrubs.
+// repairRules defines the alarms about hinted handoff, anti-entropy, rebalancing, scrubs and purges.
 var repairRules = []*Rule{
 	{
 		Name:       "data_lost",
@@ -132,6 +132,30 @@ var repairRules = []*Rule{
 		More:    "cluster.md#scrubs",
 		Inspect: "scrub status",
 	},
+	{
+		Name: "purge_late", Severity: Warning, check: purgeLate,
+		Meaning:    "A member's purge is overdue, so deleted values stay in its files for longer than promised.",
+		When:       "a member's last complete purge began more than one and a half times `purge_every` ago, and at least 30 seconds ago",
+		Until:      "it has completed a recent purge",
+		RaiseAfter: time.Minute, ClearAfter: 10 * time.Second,
+		Action: "Fix what the purge waits for, or raise transfer_rate.",
+		Steps: []Step{
+			{"If the alarm's detail says why the purge waits, fix that. The member tries again by itself.", "ringd_purge_age_seconds"},
+			{"If the purge runs but takes too long, raise `transfer_rate` or `purge_every` with `ringctl settings set`.", "ringd_purge_progress_ratio"},
+		},
+		More:    "cluster.md#erasing-deleted-data",
+		Inspect: "status",
+	},
+}
+
+func purgeLate(f ruleInput) []finding {
+	if f.Storage == nil {
+		return nil
+	}
+	every, p := f.State.Settings.PurgeEvery, f.Storage.Disk.Purge
+	return f.own(every > 0 && p.Age-every/2 > every && p.Age > 30*time.Second,
+		"its files may have values that were deleted %s ago, although a purge is due every %v%s",
+		formatDuration(p.Age), every, suffix("the purge waits", p.Obstacle))
 }
 
 func scrubFailing(f ruleInput) []finding {

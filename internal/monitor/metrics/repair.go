@@ -6,7 +6,7 @@ import (
 	"github.com/ringd/ringd/handoff"
 )
 
-// repairFamilies returns the metrics for hinted handoff, anti-entropy, scrubs and rebalancing.
+// repairFamilies returns the metrics for hinted handoff, anti-entropy, scrubs, purges and rebalancing.
 func repairFamilies() []*Family {
 	return slices.Concat(
 		section("Hinted handoff", whileServing,
@@ -70,6 +70,13 @@ func repairFamilies() []*Family {
 			plain("scrub_findings",
 				"Corrupt tables, corrupt keys and partitions with missing records, in the last scrub and the one in progress.",
 				func(s *scrape) int { return s.Upkeep.Scrub.LastFindings + s.Upkeep.Scrub.Findings }),
+		),
+		section("Purges", withStorage,
+			plain("purge_age_seconds",
+				"Time since the member's last complete purge began or, without one, since it could first have begun one.",
+				func(s *scrape) float64 { return s.Storage.Disk.Purge.Age.Seconds() }),
+			plain("purge_progress_ratio", "How far the purge in progress has come, from 0 to 1. It is 0 without one.",
+				func(s *scrape) float64 { return s.Storage.Disk.Purge.Progress }),
 		),
 		section("Rebalancing", whileServing,
 			plain("moves_pending", "Moves and rebuilds in the whole cluster that have not ended.",

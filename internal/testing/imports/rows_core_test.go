@@ -244,7 +244,7 @@ var coreRows = []row{
 		why:     "storage is bytes in, bytes out: only its callers know what the bytes mean",
 		within:  []string{"storage/...", "internal/base/sortkey", "internal/base/gate", "internal/base/event"},
 		outside: []string{pebble, btree, xsys},
-		tests:   []string{"internal/testing/process"}, // benchmarks report CPU time
+		tests:   []string{"internal/testing/remains", "internal/testing/process"}, // the last for the CPU time of benchmarks
 	},
 	{
 		folder: "cluster", clock: true,

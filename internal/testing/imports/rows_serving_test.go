@@ -41,7 +41,7 @@ var servingRows = []row{
 		why:     "ringctl is a client that prints: it gets all its information from a member",
 		within:  []string{"cmd/ringctl/...", "client/...", "internal/format/counts", "internal/format/jsonscan", "internal/format/listcursor", "internal/format/mailbox", "internal/format/redisdb", "internal/format/redisrecord", "internal/format/pageorder", "api/ringd/v1", "internal/base/bytesize", "internal/base/clock", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/feature/bulk/...", "internal/feature/backup/...", "internal/format/resp", "internal/format/linkstatus", "internal/format/knownerror", "internal/base/textfile", "internal/base/version", "internal/base/durable"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
-		tests:   []string{".", "devcluster", "internal/testing/fakecluster", "internal/testing/redistest", "internal/testing/s3test", "service"},
+		tests:   []string{".", "devcluster", "internal/testing/fakecluster", "internal/testing/redistest", "internal/testing/remains", "internal/testing/s3test", "service", pebble},
 	},
 	{
 		folder: "internal/feature/ordered", pure: true, std: pureBans,
@@ -350,7 +350,7 @@ var servingRows = []row{
 		why: "data keeps the store and the vnodes, and knows neither clients nor other members",
 		within: []string{
 			"storage", "storage/pebblestore", "vnode", "vnode/batch", "vnode/executor", "handoff/upkeep", "cluster", "cluster/state", "cluster/datadir", "replica/crdt", "replica", "ring", "internal/base/sortkey",
-			"internal/base/clock", "internal/base/event", "internal/base/memory", "internal/base/yield", "internal/monitor/metrics", "internal/monitor/reading",
+			"internal/base/clock", "internal/base/durable", "internal/base/event", "internal/base/memory", "internal/base/yield", "internal/monitor/metrics", "internal/monitor/reading",
 			"internal/admin/reports",
 		},
 		tests: []string{"internal/testing/nodetest", pebble, goFuse},

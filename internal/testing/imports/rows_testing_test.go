@@ -44,6 +44,11 @@ var testingRows = []row{
 		outside: []string{grpc, protobuf},
 	},
 	{
+		folder:  "internal/testing/remains",
+		why:     "remains decodes a store's files without the store's code",
+		outside: []string{pebble},
+	},
+	{
 		folder: "internal/testing/s3test",
 		why:    "s3test answers as S3 does, and shares no code with the client",
 	},

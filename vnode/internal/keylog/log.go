@@ -107,7 +107,8 @@ func (l *Log) Clear() {
 	l.entries = 0
 }
 
-// Read calls yield for the entries in r, in order. It skips missing and malformed segments.
+// Read calls yield for the entries in r, in order. It skips blank entries, and missing and malformed
+// segments.
 func (l *Log) Read(r replica.LogRange, yield func(number uint64, e Entry)) error {
 	return l.read(l.batch.Scan, r, yield)
 }
@@ -126,7 +127,7 @@ func (l *Log) read(scan records.ScanFunc, r replica.LogRange, yield func(number 
 	readSegment := func(_, record []byte) bool {
 		h, entries, _ := decodeSegment(record)
 		for i, e := range entries {
-			if n := h.number*segmentEntries + uint64(i); r.From <= n && n < r.To {
+			if n := h.number*segmentEntries + uint64(i); r.From <= n && n < r.To && e != (Entry{}) {
 				yield(n, e)
 			}
 		}

@@ -30,3 +30,26 @@ func (l *Log) Trim(keepFrom, segmentsMax uint64) (isDone bool) {
 	}
 	return end == firstKept
 }
+
+// Erase removes the entries that are not retained, except those of an older segment that also has
+// retained ones. It leaves blank entries in the newest segment, so that later ones keep their numbers.
+func (l *Log) Erase() {
+	keepFrom := l.Range().To
+	if l.IsRetained() {
+		keepFrom = min(keepFrom, l.retention.from)
+	}
+	if firstKept := min(keepFrom/segmentEntries, l.header.number); l.header.oldest < firstKept {
+		l.batch.DeleteRange(l.segmentKey(0), l.segmentKey(firstKept))
+		l.header.oldest = firstKept
+	}
+	_, entries, _ := decodeSegment(l.open.Value)
+	l.open.Value = l.header.appendTo(nil)
+	for i, e := range entries {
+		if l.header.number*segmentEntries+uint64(i) < keepFrom {
+			e = Entry{}
+		}
+		l.open.Value = e.appendTo(l.open.Value, true)
+	}
+	l.last = Entry{}
+	l.batch.SetGrowing(&l.open)
+}

@@ -71,6 +71,20 @@ func (t *Trees) RetainLog(m replica.RetainKeyLog) replica.RetainKeyLogAnswer {
 	return replica.RetainKeyLogAnswer{Done: isDone}
 }
 
+// EraseLog removes the entries from the key log that no backup has retained. It saves a checkpoint in
+// their place.
+func (t *Trees) EraseLog() {
+	if t.log.Range().To == 0 {
+		return
+	}
+	if t.hashes != nil && t.needsCheckpoints() {
+		t.SaveHashes()
+	} else {
+		t.outdateSavedHashes()
+	}
+	t.log.Erase()
+}
+
 // Keys returns the number of keys in the trees. Only sparse trees (see IsSparse) count their keys;
 // for others it returns 0.
 func (t *Trees) Keys() int64 {

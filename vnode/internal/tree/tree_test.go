@@ -159,6 +159,39 @@ func TestKeyLogIsRetainedWithinItsLimit(t *testing.T) {
 	o.Equal("a retained entry beyond the limit", hasEntry(900), false)
 }
 
+func TestErasedKeyLogKeepsWhatIsNeeded(t *testing.T) {
+	o := newOwner(t, true, "a")
+	o.trees.RetainLog(replica.RetainKeyLog{From: 0, BytesMax: 15_000})
+	for i := range 149 {
+		o.put(strconv.Itoa(i))
+	}
+	wantEntries := func(from, to uint64) {
+		t.Helper()
+		for number := range uint64(200) {
+			page, err := o.trees.LogReader(replica.LogRange{From: number, To: number + 1})(o.Disk.Scan)
+			o.Must(err)
+			o.Equal("entry "+strconv.FormatUint(number, 10), len(page.Keys) == 1, from <= number && number < to)
+		}
+	}
+	o.trees.EraseLog()
+	o.Commit()
+	wantEntries(0, 150)
+	o.trees.RetainLog(replica.RetainKeyLog{From: 140, BytesMax: 15_000})
+	o.trees.EraseLog()
+	o.Commit()
+	wantEntries(140, 150)
+
+	o.crash() // ends the retention
+	o.trees.EraseLog()
+	o.put("later")
+	want := o.roots()
+	o.crash()
+	wantEntries(150, 151)
+	_, err := o.trees.Hashes(replica.Hashes{Class: class})
+	o.Must(err) // no scan is needed
+	o.Equal("roots", o.roots(), want)
+}
+
 func TestScanReturnsALostRecord(t *testing.T) {
 	o := newOwner(t, true, "abcdefg")
 	o.Batch.Delete(o.Batch.DiskKey(parttest.Key("g")))

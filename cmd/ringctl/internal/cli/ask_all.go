@@ -26,9 +26,9 @@ const roleGateway = "gateway"
 // IsGateway reports whether m stores nothing.
 func IsGateway(m *ringdv1.Member) bool { return m.GetRole() == roleGateway }
 
-// storesNothing reports whether m is a gateway, or was removed. A removed member never runs again, but
+// StoresNothing reports whether m is a gateway, or was removed. A removed member never runs again, but
 // is listed until its slots are rebuilt.
-func storesNothing(m *ringdv1.Member) bool { return IsGateway(m) || m.GetState() == "gone" }
+func StoresNothing(m *ringdv1.Member) bool { return IsGateway(m) || m.GetState() == "gone" }
 
 // AskAll asks all members that store data, at the same time. Each is asked through its own Admin
 // service. The answers are in the order of the members' names.
@@ -39,7 +39,7 @@ func AskAll[T any](
 	if err != nil {
 		return nil, err
 	}
-	storing := slices.DeleteFunc(r.GetMembers(), storesNothing)
+	storing := slices.DeleteFunc(r.GetMembers(), StoresNothing)
 	answers := make([]MemberResponse[T], len(storing))
 	var asked sync.WaitGroup
 	for i, m := range storing {

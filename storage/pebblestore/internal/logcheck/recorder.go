@@ -130,13 +130,31 @@ func (r *Recorder) FlushedLogs() (paths []string, _ error) {
 	var firstLog uint64
 	s := &scanner{file: io.LimitReader(f, int64(synced.bytes))}
 	s.readRecords(func(record []byte) { firstLog = max(firstLog, parseEdit(record)[tagFirstLog]) })
+	paths, err = r.pathsBelow(logFiles, firstLog)
+	return paths, errors.Join(s.err, err)
+}
+
+// Manifest returns the number of the MANIFEST that the marker durably names.
+func (r *Recorder) Manifest() uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.mu.marks.manifest.number
+}
+
+// FormerManifests returns the paths of the MANIFEST files that no start will read.
+func (r *Recorder) FormerManifests() ([]string, error) {
+	return r.pathsBelow(manifestFiles, r.Manifest())
+}
+
+// pathsBelow returns the paths of the files of one kind whose numbers are below end.
+func (r *Recorder) pathsBelow(kind fileKind, end uint64) (paths []string, _ error) {
 	names, err := r.List(r.dir)
 	for _, name := range names {
-		if number := logFiles.number(name); number != 0 && number < firstLog {
+		if number := kind.number(name); number != 0 && number < end {
 			paths = append(paths, r.PathJoin(r.dir, name))
 		}
 	}
-	return paths, errors.Join(s.err, err)
+	return paths, err
 }
 
 func (r *Recorder) saveLocked() {

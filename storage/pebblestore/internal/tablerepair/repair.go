@@ -107,7 +107,7 @@ func rewrite(file []byte, l tableLayout, id Identity, options sstable.WriterOpti
 }
 
 // copyBlocks copies all readable blocks, and records the lost ranges. It relies on the order of a
-// table's blocks: data, index, filter, range deletions, properties.
+// table's blocks: data, index, filter, range deletions, range keys, properties.
 func (w *rewriter) copyBlocks(file []byte, l tableLayout) error {
 	dataEnd := l.dataEnd
 	expectsDeletions := l.mayHaveRangeDeletions
@@ -123,7 +123,7 @@ func (w *rewriter) copyBlocks(file []byte, l tableLayout) error {
 			err = w.copyKeys(b)
 		case kind == indexBlock:
 			dataEnd = min(dataEnd, offset)
-		case kind == rangeDeletionBlock && expectsDeletions:
+		case kind == rangeDeletionBlock && expectsDeletions && !hasRangeKeys(b):
 			expectsDeletions = false
 			lacksDeletions = false
 			err = w.copyRangeDeletions(b)
@@ -208,14 +208,34 @@ func isSkippedReference(cause any) bool {
 	return ok && strings.Contains(err.Error(), "jump from greatest reference ID")
 }
 
-func (w *rewriter) copyRangeDeletions(b []byte) error {
+// spansOf returns an iterator over a block of range deletions or range keys.
+func spansOf(b []byte) (*colblk.KeyspanIter, error) {
 	buffer := block.Alloc(len(b), nil)
 	copy(buffer.BlockData(), b)
 	if err := colblk.InitKeyspanBlockMetadata(buffer.BlockMetadata(), buffer.BlockData()); err != nil {
 		buffer.Release()
+		return nil, err
+	}
+	return colblk.NewKeyspanIter(bytes.Compare, buffer.MakeHandle(), block.NoFragmentTransforms), nil
+}
+
+// hasRangeKeys tells a block of range keys from one of range deletions, which has the same header. The
+// store only deletes range keys, to cause compactions, so the repair drops them.
+func hasRangeKeys(b []byte) bool {
+	it, err := spansOf(b)
+	if err != nil {
+		return false
+	}
+	defer it.Close()
+	span, _ := it.First()
+	return span != nil && span.SmallestKey().Kind() != pebble.InternalKeyKindRangeDelete
+}
+
+func (w *rewriter) copyRangeDeletions(b []byte) error {
+	it, err := spansOf(b)
+	if err != nil {
 		return err
 	}
-	it := colblk.NewKeyspanIter(bytes.Compare, buffer.MakeHandle(), block.NoFragmentTransforms)
 	defer it.Close()
 	span, err := it.First()
 	for ; span != nil; span, err = it.Next() {

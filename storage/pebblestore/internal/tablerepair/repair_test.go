@@ -105,3 +105,22 @@ func TestIntactTableThatWouldGrowIsKept(t *testing.T) {
 		t.Errorf("the table has changed, and lost are %q", lost)
 	}
 }
+
+func TestRangeKeysAreNotTakenForLostRangeDeletions(t *testing.T) {
+	o := new(pebble.Options)
+	o.EnsureDefaults()
+	out := new(objstorage.MemObj)
+	w := sstable.NewWriter(out, o.MakeWriterOptions(0, format))
+	must(t, w.Set(key(1), nil), w.DeleteRange(key(2), key(3)), w.RangeKeyDelete(key(0), key(9)), w.Close())
+	file := out.Data()
+	r, err := sstable.NewMemReader(file, o.MakeReaderOptions())
+	must(t, err)
+	layout, err := r.Layout()
+	must(t, err, r.Close())
+	file[layout.RangeDel.Offset+layout.RangeDel.Length-1] ^= 1
+	_, lost, err := Repair(file, len(file), Identity{}, o)
+	must(t, err)
+	if len(lost) != 1 || !lost[0].Contains(key(2)) {
+		t.Errorf("lost are %q", lost)
+	}
+}

@@ -146,6 +146,7 @@ func printStatus(ctl *cli.Session, s *ringdv1.StatusResponse, brief briefMode) {
 	} else {
 		printMembers(ctl, s.GetMembers())
 	}
+	printPurged(ctl, s.GetMembers())
 	printIO(ctl, s.GetMembers(), brief)
 	printServices(ctl, s.GetMembers(), brief)
 	if s.GetMoves().GetTotal() > 0 {
@@ -154,6 +155,27 @@ func printStatus(ctl *cli.Session, s *ringdv1.StatusResponse, brief briefMode) {
 	}
 	printStaged(ctl.Out, s.GetStaged(), s.GetStagedReplicas())
 	brief.printLines(ctl, "warning:", s.GetWarnings(), briefRows)
+}
+
+// printPurged prints the time up to which all storage members are purged, once one of them is.
+func printPurged(ctl *cli.Session, all []*ringdv1.Member) {
+	var times []int64
+	lacking := 0
+	for _, m := range all {
+		if upTo := m.GetDisk().GetPurgedUpToUnixMs(); upTo > 0 {
+			times = append(times, upTo)
+		} else if !cli.StoresNothing(m) {
+			lacking++
+		}
+	}
+	if len(times) == 0 {
+		return
+	}
+	text := "up to " + time.UnixMilli(slices.Min(times)).UTC().Format(time.RFC3339)
+	if lacking > 0 {
+		text = fmt.Sprintf("not known: %d of %d storage members report no purge", lacking, lacking+len(times))
+	}
+	fmt.Fprintf(ctl.Out, "%-11s %s\n", "purged", text)
 }
 
 // highestWire returns a note if some members support a higher wire version than the cluster uses.

@@ -1,5 +1,5 @@
-// Package repair has the commands that verify and repair replicas, and the commands for disaster
-// recovery.
+// Package repair has the commands that verify, repair and purge replicas, and the commands for
+// disaster recovery.
 package repair
 
 import (
@@ -11,6 +11,7 @@ import (
 // Commands returns the commands of this package.
 func Commands(ctl *cli.Session) []*cobra.Command {
 	return []*cobra.Command{
-		repairCommand(ctl), verifyCommand(ctl), scrubCommand(ctl), recoverCommand(ctl), salvageCommand(ctl),
+		repairCommand(ctl), verifyCommand(ctl), scrubCommand(ctl), purgeCommand(ctl),
+		recoverCommand(ctl), salvageCommand(ctl),
 	}
 }

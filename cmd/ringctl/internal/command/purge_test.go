@@ -1,0 +1,199 @@
+package command
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/ringd/ringd"
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/clustertest"
+	"github.com/ringd/ringd/internal/testing/expect"
+	"github.com/ringd/ringd/internal/testing/redistest"
+	"github.com/ringd/ringd/internal/testing/remains"
+	"github.com/ringd/ringd/internal/testing/wait"
+)
+
+// purged is a cluster whose files a test searches. Its members don't look for expired keys by themselves.
+type purged struct {
+	embedded
+	cluster *devcluster.Cluster
+	dir     string
+}
+
+func startPurged(t *testing.T, members int) purged {
+	var p purged
+	p.cluster = clustertest.Start(t, devcluster.Config{
+		Members: devcluster.Alike(members), Partitions: 8,
+		Configure: func(c *ringd.Config) {
+			c.Redis = "127.0.0.1:0"
+			c.SweepEvery = time.Hour
+			if c.Name == "m1" {
+				p.dir = filepath.Dir(c.DataDir)
+			}
+		},
+	})
+	p.embedded = embedded{&session{t: t, env: map[string]string{addrVariable: p.cluster.Addresses()[0]}}}
+	return p
+}
+
+// secret returns a text that only the data with the given name has.
+func secret(name string) string {
+	sum := sha256.Sum256([]byte(name))
+	return hex.EncodeToString(sum[:20])
+}
+
+// onDisk returns the files that have each of the named secrets, at any member.
+func (p purged) onDisk(names ...string) map[string][]string {
+	var texts []string
+	for _, name := range names {
+		texts = append(texts, secret(name))
+	}
+	found, byName := remains.Find(p.t, vfs.Default, p.dir, texts...), make(map[string][]string)
+	for _, name := range names {
+		for _, path := range found[secret(name)] {
+			relative, _ := filepath.Rel(p.dir, path)
+			byName[name] = append(byName[name], relative)
+		}
+	}
+	return byName
+}
+
+func (p purged) wantOnDisk(names ...string) {
+	p.t.Helper()
+	if found := slices.Sorted(maps.Keys(p.onDisk(names...))); len(found) < len(names) {
+		p.t.Fatalf("of %q, the search finds only %q", names, found)
+	}
+}
+
+// wantPurgeOf checks that the named secrets are on a disk before a purge, and on none after it.
+func (p purged) wantPurgeOf(names ...string) {
+	p.t.Helper()
+	p.wantOnDisk(names...)
+	mentions(p.t, p.ok(words("purge --wait")...), "purged up to 20")
+	for name, files := range p.onDisk(names...) {
+		p.t.Errorf("%s is still in %q", name, files)
+	}
+}
+
+// awaitGone waits until a command finds nothing.
+func (p purged) awaitGone(line string) {
+	wait.Until(p.t, "nothing is found by "+line, func() bool { return p.answerTo(line) == "nothing" })
+}
+
+func TestPurgeLeavesNoErasedValue(t *testing.T) {
+	t.Parallel()
+	p := startPurged(t, 4)
+	p.runAll(`settings set hint_every 100ms anti_entropy_every 0; bucket-type create strict --strict --index email;
+		bucket-type create indexed --index email --ordered --feed; bucket-type create everywhere --n all;
+		bucket-type create registers --data register`)
+	large := func(name string) string { return strings.Repeat("padding ", 2000) + secret(name) }
+	document := func(name string) string { return `{"email":"` + secret(name) + `"}` }
+	p.ok(words("put b kept", large("kept"))...)
+	for _, put := range [][2]string{
+		{"put b deleted --w all", secret("deleted")},
+		{"put b overwritten --w all", secret("overwritten")},
+		{"put b large --w all", large("large")},
+		{"put dropped k --w all", secret("dropped")},
+		{"put b k --bucket-type strict", document("strict")},
+		{"put b replaced --bucket-type strict", document("strict, overwritten")},
+		{"put b k --bucket-type indexed", document("indexed")},
+		{"put b k --bucket-type everywhere --w all", secret("n=all")},
+		{"register assign b k --bucket-type registers", secret("register")},
+	} {
+		p.ok(words(put[0], put[1])...)
+	}
+	const eightKeys = "1 2 3 4 5 6 7 8" // each member owns some of them
+	for key := range strings.FieldsSeq(eightKeys) {
+		p.ok(words("put missed --w all "+key, secret("missed deletion"))...)
+	}
+	redis := redistest.Dial(t, p.cluster.Member("m1").Endpoints().Redis)
+	redis.Talk("SET session " + secret("redis") + " => OK")
+	p.ok(words("purge --wait")...) // moves the values into tables and blob files
+	if files := p.onDisk("large")["large"]; len(files) != 3 || filepath.Ext(files[0]) != ".blob" {
+		t.Errorf("the large value is in %q", files)
+	}
+
+	p.runAll("bucket drop dropped --yes")
+	expect.NoError(t, p.cluster.Stop("m4"))
+	for key := range strings.FieldsSeq(eightKeys) {
+		p.ok(words("put hinted "+key, secret("hinted"))...)
+	}
+	mentions(t, p.ok(words("status")...), "purged      not known: 1 of 4 storage members report no purge")
+	expect.NoError(t, p.cluster.Restart(t.Context(), "m4"))
+	p.runAll("delete hinted " + eightKeys)
+	expect.NoError(t, p.cluster.Stop("m2"))
+	p.runAll("settings set hint_bytes_max 0; delete missed " + eightKeys + " --no-sloppy")
+	expect.NoError(t, p.cluster.Restart(t.Context(), "m2"))
+	p.ok(words("put b recent", secret("recent"))...)
+	p.ok(words("put b expired --ttl 1s", secret("expired"))...)
+	p.ok(words("put b expired --ttl 1s --bucket-type strict", document("strict, expired"))...)
+	p.runAll(`delete b deleted large recent; put b overwritten new; delete b k --bucket-type strict;
+		put b replaced new --bucket-type strict; delete b k --bucket-type indexed; delete b k --bucket-type everywhere;
+		register assign b k new --bucket-type registers`)
+	redis.Talk("DEL session => 1")
+	p.awaitGone("get b expired")
+	p.awaitGone("get b expired --bucket-type strict")
+
+	p.wantPurgeOf("deleted", "overwritten", "large", "missed deletion", "dropped", "strict", "strict, overwritten", "indexed",
+		"n=all", "register", "redis", "hinted", "recent", "expired", "strict, expired")
+	p.prints(large("kept"), "get b kept")
+	mentions(t, p.ok(words("status")...), "purged      up to 20")
+}
+
+// A receipt stays for once_window, and the name of a key until its tombstone is removed.
+func TestPurgeReachesWhatStaysForATime(t *testing.T) {
+	t.Parallel()
+	p := startPurged(t, 1)
+	p.runAll("settings set once_window 10s anti_entropy_every 1s; bucket-type create sets --data set")
+	c, err := client.Dial(t.Context(), p.cluster.Addresses()...)
+	expect.NoError(t, err)
+	defer c.Close()
+	began := time.Now()
+	expect.NoError(t, expect.ErrOf(ringdv1.NewKVClient(c.Conn()).Put(t.Context(), &ringdv1.PutRequest{
+		Key: &ringdv1.Key{Bucket: []byte("b"), Key: []byte("k")}, Value: []byte(secret("receipt")),
+		RequestId: []byte(secret("idempotency key")), Return: ringdv1.PutRequest_RETURN_BODY,
+		Options: &ringdv1.WriteOptions{Delivery: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE},
+	})))
+	p.runAll("delete b k; put b " + secret("name") + " value; delete b " + secret("name"))
+	p.runAll("set add b s other " + secret("element") + " --bucket-type sets; set remove b s " + secret("element") + " --bucket-type sets")
+	p.wantOnDisk("name", "element")
+	p.ok(words("purge --wait")...)
+	if files := p.onDisk("receipt"); len(files) == 0 && time.Since(began) < 10*time.Second {
+		t.Error("the search does not find the receipt")
+	}
+
+	p.runAll("settings set purge_every 1s")
+	var left map[string][]string
+	if !wait.Holds(func() bool { left = p.onDisk("receipt", "name", "element"); return len(left) == 0 }) {
+		t.Errorf("scheduled purges leave %q", left)
+	}
+}
+
+func TestPurgeNamesAMemberThatCantBePurged(t *testing.T) {
+	t.Parallel()
+	p := startPurged(t, 3)
+	p.runAll("put b k --w all " + secret("deleted") + "; delete b k --w all")
+	p.wantOnDisk("deleted")
+	expect.NoError(t, p.cluster.Stop("m3"))
+	p.fails(exit.Failed, "member m3 can't be purged", words("purge --wait")...)
+	for _, file := range p.onDisk("deleted")["deleted"] {
+		if !strings.HasPrefix(file, "m3") {
+			t.Errorf("the value is still in %s", file)
+		}
+	}
+
+	expect.NoError(t, p.cluster.Restart(t.Context(), "m3"))
+	p.runAll("settings set disk_reserve_bytes 1000TiB")
+	p.fails(exit.Failed, "member m1 can't be purged", words("purge --wait --patience 1s")...)
+}
