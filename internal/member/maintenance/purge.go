@@ -25,7 +25,7 @@ func (mr *Runner) PreparePurge(ctx context.Context) (upTo time.Time, _ error) {
 		return upTo, nil
 	}
 	for _, step := range []func(context.Context) error{
-		mr.checkOwnsAllData, mr.deliverHints, mr.sweep, mr.compareWithAllOwners, mr.eraseKeyLogs,
+		mr.checkOwnsAllData, mr.deliverHints, mr.purgeRedis, mr.sweep, mr.compareWithAllOwners, mr.eraseKeyLogs,
 	} {
 		if err := step(ctx); err != nil {
 			return upTo, err
@@ -48,6 +48,10 @@ func (mr *Runner) deliverHints(ctx context.Context) error {
 		return errors.New("hinted handoff to a member that is up has not finished")
 	}
 	return err
+}
+
+func (mr *Runner) purgeRedis(ctx context.Context) error {
+	return mr.redis.Purge(ctx, func(bytes int) { mr.AwaitBudget(ctx, bytes) })
 }
 
 // sweep deletes the expired keys of all partitions that the member owns.

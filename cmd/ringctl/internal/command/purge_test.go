@@ -151,7 +151,7 @@ func TestPurgeLeavesNoErasedValue(t *testing.T) {
 	mentions(t, p.ok(words("status")...), "purged      up to 20")
 }
 
-// A receipt stays for once_window, and the name of a key until its tombstone is removed.
+// A receipt stays for once_window, a Redis reply for 30 seconds, and the name of a key until its tombstone is removed.
 func TestPurgeReachesWhatStaysForATime(t *testing.T) {
 	t.Parallel()
 	p := startPurged(t, 1)
@@ -167,7 +167,9 @@ func TestPurgeReachesWhatStaysForATime(t *testing.T) {
 	})))
 	p.runAll("delete b k; put b " + secret("name") + " value; delete b " + secret("name"))
 	p.runAll("set add b s other " + secret("element") + " --bucket-type sets; set remove b s " + secret("element") + " --bucket-type sets")
-	p.wantOnDisk("name", "element")
+	redis := redistest.Dial(t, p.cluster.Member("m1").Endpoints().Redis)
+	redis.Talk("SET k " + secret("reply") + " => OK\nGETSET k new => " + secret("reply"))
+	p.wantOnDisk("name", "element", "reply")
 	p.ok(words("purge --wait")...)
 	if files := p.onDisk("receipt"); len(files) == 0 && time.Since(began) < 10*time.Second {
 		t.Error("the search does not find the receipt")
@@ -175,9 +177,34 @@ func TestPurgeReachesWhatStaysForATime(t *testing.T) {
 
 	p.runAll("settings set purge_every 1s")
 	var left map[string][]string
-	if !wait.Holds(func() bool { left = p.onDisk("receipt", "name", "element"); return len(left) == 0 }) {
+	if !wait.Holds(func() bool { left = p.onDisk("receipt", "name", "element", "reply"); return len(left) == 0 }) {
 		t.Errorf("scheduled purges leave %q", left)
 	}
+}
+
+func TestPurgeReachesRedisKeys(t *testing.T) {
+	t.Parallel()
+	p := startPurged(t, 4)
+	c := redistest.Dial(t, p.cluster.Member("m1").Endpoints().Redis)
+	c.Talk("RPUSH list " + secret("element") + " => 1\nHSET hash f " + secret("field") + " => 1\nZADD sorted 1 " + secret("member") + " => 1")
+	c.Talk("MSET {large}deleted " + secret("shelved") + " {large}expired " + secret("shelved, expired") + " => OK")
+	c.Talk("HSET {large}hash f " + secret("field on a shelf") + " => 1\nRPUSH deleted " + secret("large key") + " => 1")
+	addMany(t, c, "RPUSH list", "%01000d", 600)
+	addMany(t, c, "RPUSH deleted", "%01000d", 100)
+	addMany(t, c, "HSET hash", "%[1]d %0100[1]d", 1000)
+	addMany(t, c, "ZADD sorted", "%[1]d %0100[1]d", 1000)
+	addMany(t, c, "HSET {large}hash", "%[1]d %0100[1]d", 1000)
+	addMany(t, c, "MSET", "{large}%[1]d %0500[1]d", 200)
+	c.Talk("LTRIM list 1 -1 => OK\nHDEL hash f => 1\nZREM sorted " + secret("member") + " => 1\nDEL deleted => 1")
+	c.Talk("HDEL {large}hash f => 1\nDEL {large}deleted => 1\nPEXPIRE {large}expired 500 => 1")
+	c.Talk("SET {small}kept v => OK\nSET {small}expired " + secret("expired in a tag") + " PX 500 => OK")
+	c.Talk("SET clock v PX 500 => OK")
+	wait.Until(t, "the keys have expired", func() bool { return c.Call("EXISTS", "clock").Integer == 0 })
+
+	p.wantPurgeOf("element", "field", "member", "shelved", "shelved, expired", "field on a shelf", "large key", "expired in a tag")
+	c.Talk("LLEN list => 600\nHLEN hash => 1000\nZCARD sorted => 1000\nHLEN {large}hash => 1000\nGET {small}kept => v\nDBSIZE => 205")
+	expect.Equal(t, "fields", len(c.Call("HVALS", "hash").Elements), 1000)
+	expect.Equal(t, "elements", len(c.Call("LRANGE", "list", "0", "-1").Elements), 600)
 }
 
 func TestPurgeNamesAMemberThatCantBePurged(t *testing.T) {

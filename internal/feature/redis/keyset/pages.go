@@ -43,7 +43,7 @@ func (r *Round) NeedsSettling() bool {
 // still be stored, although it may be large.
 func (r *Round) Settle(awaitPages func() error) error {
 	settled := *r.keyset
-	err := settled.settle()
+	err := settled.settle(r.compactions)
 	if failure := awaitPages(); err == nil {
 		err = failure
 	}
@@ -61,10 +61,15 @@ func (g *Keyset) inlineBytesMax() int {
 	return plainBytesMax
 }
 
-func (g *Keyset) settle() (err error) {
+func (g *Keyset) settle(compactions []*Step) (err error) {
 	defer paged.Catch(&err)
 	bytesMax := g.inlineBytesMax()
 	g.entries = slices.Clone(g.entries)
+	for _, s := range compactions {
+		if err := g.compact(s); err != nil {
+			return err
+		}
+	}
 	for i := range g.entries {
 		// Skip locked keys: the transaction's writes may reference the value's current pages, so those
 		// pages must not become garbage.

@@ -39,6 +39,8 @@ type Round struct {
 	id     ID
 	keyset *Keyset
 	draft  Draft
+	// compactions are the steps that Settle has to carry out.
+	compactions []*Step
 
 	hasChanged bool // the keyset differs from the stored one
 	hasEffect  bool // the current batch has changed the keyset
@@ -153,6 +155,7 @@ var stepHandlers = [kinds]func(*Round, *Step) Result{
 	StepRelease:  byLedger(replica.StepRelease),
 	StepForget:   byLedger(replica.StepForget),
 	StepKeep:     (*Round).keep,
+	StepCompact:  (*Round).compact,
 }
 
 func (r *Round) run(s *Step) Result {

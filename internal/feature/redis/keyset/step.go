@@ -18,6 +18,8 @@ type Step struct {
 	Entries     []Entry // sorted by name
 	Others      []replica.Lock
 	KeepFor     time.Duration
+	// From is paged.Compactor.From.
+	From int
 	// TakesJobs is set if Entries was produced by commands that only take jobs from a queue, such as
 	// LMOVE (see [OnlyTakeJobs]). The write is then allowed on a nearly full disk. The field must not
 	// be set until all members support pages.
@@ -53,6 +55,9 @@ const (
 	StepForget   // removes the commit record from the transaction's primary keyset
 
 	StepKeep // forces a write of the keyset, protects its pages for KeepFor, and removes the expired keys among Names
+	// StepCompact replaces stale pages of the key in Names, or of the shelf if that is empty. It needs
+	// state.CapabilityPurges.
+	StepCompact
 	kinds
 )
 

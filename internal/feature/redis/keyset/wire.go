@@ -61,6 +61,9 @@ func appendStep(buf []byte, s Step) []byte {
 	if s.Kind == StepKeep {
 		return appendNumber(appendTexts(buf, s.Names), s.KeepFor)
 	}
+	if s.Kind == StepCompact {
+		return appendNumber(appendTexts(buf, s.Names), s.From)
+	}
 	buf = appendTexts(appendTransaction(buf, s.Transaction), s.Names)
 	return appendList(appendList(buf, s.Entries, appendEntry), s.Others, appendLock)
 }
@@ -74,6 +77,9 @@ func (d *decoder) step() Step {
 	}
 	if kind == StepKeep {
 		return Step{Kind: kind, Names: d.texts(), KeepFor: time.Duration(d.number())}
+	}
+	if kind == StepCompact {
+		return Step{Kind: kind, Names: d.texts(), From: int(d.number())}
 	}
 	return Step{
 		Kind:        kind,

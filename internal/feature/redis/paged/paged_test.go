@@ -233,3 +233,38 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestCompactorLeavesNoRemovedItem(t *testing.T) {
+	for seed := range uint64(5) {
+		random, store := rand.New(rand.NewPCG(seed, 0)), newShelf()
+		item := func(i int) Item { return Item{Data: fmt.Sprintf("%01000d", i)} }
+		const first = 12_000
+		s := store.keep(t, SeqOf(first, item))
+		for i := range 1500 {
+			if at := random.IntN(s.Len()); i%3 == 0 {
+				s = s.Insert(at, item(first+i))
+			} else {
+				s = s.Remove(at)
+			}
+			if i%10 == 9 {
+				s = store.keep(t, s)
+			}
+		}
+		want, steps := slices.Collect(s.All()), 0
+		for stale := s.StalePages(); len(stale) > 0 && steps < 20; stale = s.StalePages() {
+			before := store.added
+			s = store.keep(t, Compactor{Store: store, From: stale[0].Position}.Seq(s))
+			if steps++; store.added-before > 2*CompactedPagesMax {
+				t.Errorf("a step has written %d pages", store.added-before)
+			}
+		}
+		stored := 0
+		for _, page := range store.pages {
+			stored += len(slices.DeleteFunc(Seq{root: page.root}.pieces(), func(p itemOrSpan) bool { return p.span != nil }))
+		}
+		stored += len(slices.DeleteFunc(s.pieces(), func(p itemOrSpan) bool { return p.span != nil }))
+		if stored != len(want) || steps < 2 || !slices.Equal(slices.Collect(s.All()), want) {
+			t.Errorf("seed %d: after %d steps, %d items are stored for %d", seed, steps, stored, len(want))
+		}
+	}
+}

@@ -29,7 +29,7 @@ const runBytes, itemOverhead = 256 << 10, 16
 // chunk is empty if v has no more items.
 func RunOf(v Value, name string, from int) BackupChunk {
 	run, bytesLeft := BackupChunk{Of: name, From: from}, runBytes
-	visit(v, func(s paged.Seq) {
+	Visit(v, func(s paged.Seq) {
 		if !s.IsPaged() || bytesLeft <= 0 {
 			return
 		}

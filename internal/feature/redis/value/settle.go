@@ -38,7 +38,7 @@ func IsPaged(v Value) (isPaged bool) {
 	if p, ok := v.(plainEncoder); ok {
 		return p.isPaged()
 	}
-	visit(v, func(s paged.Seq) { isPaged = isPaged || s.IsPaged() })
+	Visit(v, func(s paged.Seq) { isPaged = isPaged || s.IsPaged() })
 	return isPaged
 }
 
@@ -46,7 +46,7 @@ func IsPaged(v Value) (isPaged bool) {
 func IsIn(v Value, source paged.Source) bool {
 	isIn := true
 	if IsPaged(v) {
-		visit(v, func(s paged.Seq) { isIn = isIn && s.IsIn(source) })
+		Visit(v, func(s paged.Seq) { isIn = isIn && s.IsIn(source) })
 	}
 	return isIn
 }
@@ -58,15 +58,19 @@ func Held(v Value) int {
 		return v.Size()
 	}
 	bytes := headerBytes
-	visit(v, func(s paged.Seq) { bytes += s.Held() })
+	Visit(v, func(s paged.Seq) { bytes += s.Held() })
 	return bytes
 }
 
 // Pages invokes the callback for each page that v references.
 func Pages(v Value, found func(paged.PageID)) {
 	if IsPaged(v) {
-		visit(v, func(s paged.Seq) { s.Pages(found) })
+		Visit(v, func(s paged.Seq) { s.Pages(found) })
 	}
 }
 
-func visit(v Value, visitor paged.Visitor) { v.moved(visitor) }
+// Compact returns v, which has to be paged, with the stale pages replaced that c selects.
+func Compact(v Value, c paged.Compactor) Value { return v.moved(c) }
+
+// Visit calls visitor for each sequence of v.
+func Visit(v Value, visitor paged.Visitor) { v.moved(visitor) }
