@@ -86,6 +86,33 @@ func TestOrphansAreKeptWhileAWriteMayBeElsewhere(t *testing.T) {
 		"the owners are incomplete": func(h *harness, _ *causal.Vector) {
 			always[replica.Status](h, 2, replica.StatusAnswer{Incarnation: 1, Incomplete: true})
 		},
+		"a session leaves out a corrupt record": func(h *harness, _ *causal.Vector) {
+			sound := h.answer
+			h.corruptAtPeers(2)
+			corrupt := h.answer
+			h.answer = func(a Ask) replica.Message {
+				switch a.Message.(type) {
+				case replica.Reap, replica.FindStrays, replica.AddSeen:
+					return sound(a)
+				case replica.Status:
+					a.Message = replica.BeginSession{}
+				}
+				return corrupt(a)
+			}
+		},
+		"the owners change during each attempt": func(h *harness, _ *causal.Vector) {
+			next, number := memberC, uint64(0)
+			on(h, 2, func(to ring.MemberID, _ replica.FindStrays) replica.Message {
+				if to == self {
+					number++
+					former := h.look.State.Ring.Owners(2)[2]
+					h.arrive(2, 2, next, number)
+					h.step(h.look)
+					next = former
+				}
+				return replica.FindStraysAnswer{}
+			})
+		},
 		"a copy does not answer": func(h *harness, _ *causal.Vector) {
 			h.addType(replica.NewBucketTypeEverywhere("all", 3))
 			answer := h.answer

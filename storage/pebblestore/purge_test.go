@@ -183,6 +183,37 @@ func TestPurgeResumes(t *testing.T) {
 	})
 }
 
+func TestPurgeResumesAmongTheBlobFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newBlobStore(t, vfs.NewMem())
+		const files = 4
+		for i := range files {
+			s.write(20*i, 20*i+20, 1, blobValueBytes)
+			s.put(fmt.Sprint("v", i), strings.Repeat(secret, 200))
+			s.reclaim()
+		}
+		for i := range files {
+			s.delete(fmt.Sprint("v", i))
+		}
+		var state PurgeState
+		errStop := errors.New("stop")
+		err := s.Purge(t.Context(), state, 0, func(step PurgeStep) error {
+			if state = step.State; state.BlobsBelow != 0 {
+				return errStop
+			}
+			return nil
+		})
+		s.reopen()
+		if !errors.Is(err, errStop) || !slices.ContainsFunc(s.secretsIn(), isBlob) {
+			t.Fatalf("%v, and the secret is in %q", err, s.secretsIn())
+		}
+		s.must(s.Purge(t.Context(), state, 0, unpaced))
+		if left := s.secretsIn(); len(left) > 0 || s.check() > 0 {
+			t.Errorf("the secret is in %q", left)
+		}
+	})
+}
+
 func TestPurgeWaitsForReaders(t *testing.T) {
 	for name, read := range map[string]func(*blobStore) (end func() error){
 		"snapshot": func(s *blobStore) func() error {

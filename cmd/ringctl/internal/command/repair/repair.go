@@ -96,16 +96,6 @@ func (t *repairTotals) position() (now, total int64) {
 	return int64(s.SessionsDone + s.SessionsFailed), int64(s.SessionsTotal)
 }
 
-// repairAll runs a repair at each member, and adds their progress to totals.
-func repairAll(
-	ctx context.Context, c *client.Client, request *ringdv1.RepairRequest, totals *repairTotals,
-) ([]cli.MemberResponse[struct{}], error) {
-	return cli.AskAll(ctx, c, func(m *ringdv1.Member, admin ringdv1.AdminClient) (struct{}, error) {
-		stream, err := admin.Repair(ctx, request)
-		return struct{}{}, receive(stream, err, func(p *ringdv1.RepairProgress) { totals.set(m.GetId(), p) })
-	})
-}
-
 func runRepair(
 	ctx context.Context, ctl *cli.Session, c *client.Client, request *ringdv1.RepairRequest, watch bool,
 ) error {
@@ -115,7 +105,10 @@ func runRepair(
 		shown = progress.Show(ctl.Err, ctl.ErrTerminal, totals.text, totals.position)
 	}
 	began := time.Now()
-	answers, err := repairAll(ctx, c, request, &totals)
+	answers, err := cli.AskAll(ctx, c, func(m *ringdv1.Member, admin ringdv1.AdminClient) (struct{}, error) {
+		stream, err := admin.Repair(ctx, request)
+		return struct{}{}, receive(stream, err, func(p *ringdv1.RepairProgress) { totals.set(m.GetId(), p) })
+	})
 	shown.Close()
 	if err != nil {
 		return exit.Interrupted(ctx, err, "repairing again does what is left")
