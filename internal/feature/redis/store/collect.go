@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"time"
 
@@ -81,6 +82,8 @@ type gcPass struct {
 
 	// failed has the first error of each keyset in this pass.
 	failed map[keyset.ID]error
+	// postponed has the keysets whose garbage a backup has kept.
+	postponed map[keyset.ID]bool
 	// garbage has the pages that wait for their deletion.
 	garbage []listedPage
 	// found and kept count the pages that were garbage, and those that were still needed. searchTime
@@ -95,6 +98,7 @@ func (p *gcPass) run(ctx context.Context, ids []keyset.ID) {
 		return
 	}
 	p.failed = make(map[keyset.ID]error)
+	p.postponed = make(map[keyset.ID]bool)
 	spans := spansOf(ids)
 	for _, span := range spans {
 		if err := p.search(ctx, span); err != nil {
@@ -174,7 +178,9 @@ func (p *gcPass) examine(ctx context.Context, span keysetSpan, listed [][]listed
 		p.garbage = append(p.garbage, garbage[i]...)
 		p.found += len(garbage[i])
 		p.kept += len(listed[i]) - len(garbage[i])
-		if errs[i] != nil {
+		if errors.Is(errs[i], errKept) {
+			p.postponed[id] = true
+		} else if errs[i] != nil {
 			p.fail(errs[i], id)
 		}
 	}

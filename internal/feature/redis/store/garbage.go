@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -13,6 +14,8 @@ import (
 // expirySleepFactor throttles garbage collection of a keyset that is not being written but whose
 // keys keep expiring. The next scan waits this many times as long as the last one took.
 const expirySleepFactor = 100
+
+var errKept = errors.New("a backup keeps the pages of the keyset")
 
 // garbageAmong returns the listed pages that the keyset will never need again. It first forces a
 // write of the keyset, so that any conditional write in flight that would reference one of those
@@ -38,8 +41,9 @@ func (s *Store) garbageAmong(id keyset.ID, listed []listedPage) (_ []listedPage,
 	if g.KeptUntil != 0 {
 		if len(listed) > 0 {
 			noteAt(g.KeptUntil)
+			err = errKept
 		}
-		return nil, none, nil
+		return nil, none, err
 	}
 	counted := make([]paged.PageID, len(listed))
 	for i := range listed {

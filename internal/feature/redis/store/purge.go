@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -70,7 +71,7 @@ func (p *purgePass) purgePartition(ctx context.Context, partition ring.Partition
 	for db := range redisdb.Count {
 		for page, err := range ordered.RangePages(pageOf(db, pageRecordsMax), read) {
 			if err == nil {
-				err = p.dropLeftovers(db, page)
+				err = p.dropLeftovers(ctx, db, page)
 			}
 			if err != nil {
 				return err
@@ -87,20 +88,34 @@ func (p *purgePass) purgePartition(ctx context.Context, partition ring.Partition
 }
 
 // dropLeftovers writes those of the listed keysets that have leftovers, and notes those with pages.
-func (p *purgePass) dropLeftovers(db int, page quorum.Parts) error {
-	var ids []keyset.ID
-	bytes, now := 0, p.member.TimeOfDay().Earliest
-	for _, record := range page.Parts {
-		id, found := keyset.ID{DB: db, Name: record.Name}, storedIn(record.Object)
-		bytes += len(record.Name) + len(found.value)
-		if keyset.HasPages(found.value) {
-			p.paged.addKeysetOf(listedPage{keyset: id})
-		} else if g, err := found.decode(id, nil); err == nil && g.HasLeftovers(now) {
-			ids = append(ids, id)
+func (p *purgePass) dropLeftovers(ctx context.Context, db int, page quorum.Parts) error {
+	for records := range slices.Chunk(page.Parts, loadedMax) {
+		keysets, err := databaseWalk{store: p.Store, ctx: ctx, db: db}.load(records)
+		if err != nil {
+			return err
+		}
+		var ids []keyset.ID
+		bytes, now := 0, p.member.TimeOfDay().Earliest
+		for _, listed := range keysets {
+			bytes += len(listed.id.Name) + len(listed.found.value)
+			if keyset.HasPages(listed.found.value) {
+				p.paged.addKeysetOf(listedPage{keyset: listed.id})
+			} else if g, err := listed.found.decode(listed.id, nil); err == nil && g.HasLeftovers(now) {
+				ids = append(ids, listed.id)
+			}
+		}
+		p.pace(bytes)
+		err = p.each(len(ids), func(i int) error {
+			if err := p.repeat(ctx, ids[i], p.expiryStage(ctx, ids[i], now)); err != nil {
+				return keysetError(ids[i], err)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
 		}
 	}
-	p.pace(bytes)
-	return p.each(len(ids), func(i int) error { return p.takeStep(ids[i], keyset.Step{Kind: keyset.StepKeep}) })
+	return nil
 }
 
 func (p *purgePass) takeStep(id keyset.ID, step keyset.Step) error {
@@ -115,25 +130,29 @@ func (p *purgePass) purgePaged(ctx context.Context) error {
 	if len(ids) > 0 && !p.member.State().Has(state.CapabilityPurges) {
 		return errors.New("some members run a release that can't purge large Redis keys: upgrade them")
 	}
-	failure := func(id keyset.ID, err error) error {
-		return fmt.Errorf("the Redis keyset %q of database %d: %w", id.Name, id.DB, err)
-	}
-	for _, id := range ids {
-		if err := p.compact(ctx, id); err != nil {
-			return failure(id, err)
+	for len(ids) > 0 && ctx.Err() == nil {
+		for _, id := range ids {
+			if err := p.compact(ctx, id); err != nil {
+				return keysetError(id, err)
+			}
 		}
-	}
-	collection := gcPass{Store: p.Store, failures: make(map[keyset.ID]int), report: func(keyset.ID, error) {}}
-	collection.run(ctx, ids)
-	for id, err := range collection.failed {
-		return failure(id, err)
+		collection := gcPass{Store: p.Store, failures: make(map[keyset.ID]int), report: func(keyset.ID, error) {}}
+		collection.run(ctx, ids)
+		for id, err := range collection.failed {
+			return keysetError(id, err)
+		}
+		ids = slices.Collect(maps.Keys(collection.postponed))
 	}
 	return ctx.Err()
 }
 
+func keysetError(id keyset.ID, err error) error {
+	return fmt.Errorf("the Redis keyset %q of database %d: %w", id.Name, id.DB, err)
+}
+
 // compact makes a keyset stop using the pages with old data. Each stage leaves stale pages for the next.
 func (p *purgePass) compact(ctx context.Context, id keyset.ID) error {
-	if err := p.repeat(ctx, id, p.expiryStage(ctx, id)); err != nil {
+	if err := p.repeat(ctx, id, p.expiryStage(ctx, id, p.member.TimeOfDay().Earliest)); err != nil {
 		return err
 	}
 	if err := p.repeat(ctx, id, p.compactionStage(id, (*keyset.Keyset).StaleValues)); err != nil {
@@ -174,8 +193,7 @@ func (p *purgePass) repeat(ctx context.Context, id keyset.ID, stage purgeStage) 
 }
 
 // expiryStage removes the keys that have expired by now, and the other leftovers.
-func (p *purgePass) expiryStage(ctx context.Context, id keyset.ID) purgeStage {
-	now := p.member.TimeOfDay().Earliest
+func (p *purgePass) expiryStage(ctx context.Context, id keyset.ID, now time.Time) purgeStage {
 	return func(g *keyset.Keyset) (bool, error) {
 		usage, err := g.PageUsage(now.UnixMilli(), nil)
 		switch {
