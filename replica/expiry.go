@@ -33,5 +33,11 @@ func (t BucketType) Sweep(k Key, seen causal.Vector) Write {
 	}
 }
 
-// IsSweep reports whether w is a deletion that [BucketType.Sweep] returned.
+// SweepSibling returns the write that deletes one expired sibling of k, and leaves the others. The key
+// must be of a bucket type that shows its siblings.
+func SweepSibling(k Key, expired causal.Dot) Write {
+	return Write{Key: k, Delete: true, Context: causal.Context{Own: causal.Vector{causal.Entry(expired)}}, Expiry: sweptExpiry}
+}
+
+// IsSweep reports whether w is a deletion that [BucketType.Sweep] or [SweepSibling] returned.
 func (w *Write) IsSweep() bool { return w.Delete && w.Expiry == sweptExpiry }

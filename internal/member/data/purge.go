@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,8 +49,10 @@ var errPurgeWanted = errors.New("a purge is due")
 // Maintenance is what purges need of the member's other background work.
 type Maintenance interface {
 	// PreparePurge makes the vnodes delete all that was deleted anywhere, or has expired, by the time
-	// that it returns.
-	PreparePurge(context.Context) (upTo time.Time, _ error)
+	// upTo. It misses the deletions that only the unreached members have.
+	PreparePurge(context.Context) (upTo time.Time, unreached []string, _ error)
+	// Unreached returns the names of the storage members that this member can't reach now.
+	Unreached() []string
 	// AwaitBudget blocks until the I/O budget allows the given number of bytes, or until ctx ends.
 	AwaitBudget(ctx context.Context, bytes int)
 }
@@ -72,6 +75,10 @@ type purgeRecord struct {
 	// Began is when the purge in progress began, or zero. State is its progress in the store.
 	Began time.Time              `json:"began,omitzero"`
 	State pebblestore.PurgeState `json:"state,omitzero"`
+	// Unreached names the members that the latest purge could not reach. Such a *partial* purge may have
+	// missed deletions, so it is repeated, and is not complete. PartialAt is when it began, once it has ended.
+	Unreached string    `json:"unreached,omitempty"`
+	PartialAt time.Time `json:"partial_at,omitzero"`
 }
 
 // purger removes old values from the store's files, which Pebble does only where writes cause
@@ -145,6 +152,7 @@ func (p *purger) ask() (number uint64, _ error) {
 			number++
 		}
 		r.Wanted = max(r.Wanted, number)
+		r.PartialAt = time.Time{}
 	})
 	return number, err
 }
@@ -161,6 +169,8 @@ func (p *purger) status() reports.Purge {
 	if progress := p.progress.Load(); progress != nil {
 		s.IsPending = true
 		s.Progress = *progress
+	} else if !r.PartialAt.IsZero() {
+		s.Obstacle = "it may have missed deletions, because it can't reach " + r.Unreached
 	}
 	if obstacle := p.obstacle.Load(); obstacle != nil {
 		s.Obstacle = *obstacle
@@ -196,9 +206,14 @@ func (p *purger) run(ctx context.Context, m Maintenance) {
 
 func (p *purger) isDue() bool {
 	r, every := p.record.Load(), p.settings().PurgeEvery
+	last, isWanted := r.UpTo, r.Wanted > r.Completed
+	if !r.PartialAt.IsZero() {
+		last = r.PartialAt
+		isWanted = len(p.maintenance.Unreached()) == 0
+	}
 	// A time far in the future comes from a wrong clock, and must not put off the purge.
-	isScheduled := every > 0 && clock.Now().Sub(r.UpTo).Abs().Seconds() >= p.share*every.Seconds()
-	return isScheduled || r.Wanted > r.Completed || !r.Began.IsZero()
+	isScheduled := every > 0 && clock.Now().Sub(last).Abs().Seconds() >= p.share*every.Seconds()
+	return isScheduled || isWanted || !r.Began.IsZero()
 }
 
 // purgeIfDue begins or resumes a purge, and returns at its end.
@@ -209,11 +224,14 @@ func (p *purger) purgeIfDue(ctx context.Context) error {
 	p.progress.Store(new(0.0))
 	defer p.progress.Store(nil)
 	if p.record.Load().Began.IsZero() {
-		upTo, err := p.maintenance.PreparePurge(ctx)
+		upTo, unreached, err := p.maintenance.PreparePurge(ctx)
 		if err != nil {
 			return err
 		}
-		_ = p.update(func(r *purgeRecord) { r.Began = upTo }) // a full disk is reported below
+		_ = p.update(func(r *purgeRecord) { // a full disk is reported below
+			r.Began = upTo
+			r.Unreached = strings.Join(unreached, ", ")
+		})
 		p.reapedBefore = p.reaped()
 	}
 	err := p.store.Purge(ctx, p.record.Load().State, p.reserveBytes(), func(step pebblestore.PurgeStep) error {
@@ -228,7 +246,15 @@ func (p *purger) purgeIfDue(ctx context.Context) error {
 		return err
 	}
 	return p.update(func(r *purgeRecord) {
-		*r = purgeRecord{Format: purgeFormat, Completed: r.Completed + 1, Wanted: r.Wanted, UpTo: r.Began}
+		if r.Unreached == "" {
+			r.Completed++
+			r.UpTo = r.Began
+			r.PartialAt = time.Time{}
+		} else {
+			r.PartialAt = r.Began
+		}
+		r.Began = time.Time{}
+		r.State = pebblestore.PurgeState{}
 		p.progress.Store(nil)
 	})
 }

@@ -29,6 +29,8 @@ type purgeWorld struct {
 	reapedKeys                    int64
 	storeBytes                    uint64
 	cantPrepare                   error
+	prepareTime                   time.Duration
+	unreached                     []string
 	prepared, steps, valuesPasses int
 }
 
@@ -64,9 +66,17 @@ func (w *purgeWorld) with(do func()) {
 	do()
 }
 
-func (w *purgeWorld) PreparePurge(context.Context) (_ time.Time, err error) {
-	w.with(func() { w.prepared, err = w.prepared+1, w.cantPrepare })
-	return clock.Now(), err
+func (w *purgeWorld) PreparePurge(ctx context.Context) (upTo time.Time, unreached []string, err error) {
+	var takes time.Duration
+	w.with(func() { w.prepared, takes, err = w.prepared+1, w.prepareTime, w.cantPrepare })
+	upTo = clock.Now()
+	clock.Sleep(ctx, takes)
+	return upTo, w.Unreached(), err
+}
+
+func (w *purgeWorld) Unreached() (names []string) {
+	w.with(func() { names = w.unreached })
+	return names
 }
 
 func (w *purgeWorld) AwaitBudget(ctx context.Context, size int) {
@@ -150,6 +160,41 @@ func TestPurgeInProgressDoesNotServeALaterRequest(t *testing.T) {
 			time.Sleep(purgeTime / 4)
 		}
 		w.after(3*purgeTime, 2, 6)
+	})
+}
+
+func TestPurgeThatIsBeingPreparedDoesNotServeALaterRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newPurgeWorld(t)
+		w.with(func() { w.prepareTime = time.Minute })
+		for _, want := range []uint64{1, 2} {
+			number, err := w.ask()
+			must(t, err)
+			equal(t, "number", number, want)
+			w.after(10*time.Second, 0, 0)
+		}
+		w.after(time.Hour, 2, 6)
+	})
+}
+
+func TestPartialPurgeIsNotComplete(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newPurgeWorld(t)
+		w.with(func() { w.unreached = []string{"m2", "m3"} })
+		w.after(11*time.Hour, 0, 3)
+		w.after(10*time.Hour, 0, 6) // the schedule goes on
+		_, err := w.ask()
+		must(t, err)
+		w.after(purgeTime/2, 0, 8)
+		w.restart(w.path)
+		w.after(time.Hour, 0, 9)
+		s := w.status()
+		equal(t, "obstacle", s.Obstacle, "it may have missed deletions, because it can't reach m2, m3")
+		equal(t, "purged up to", s.UpToMillis, 0)
+		equal(t, "is late", s.Age > 22*time.Hour, true)
+		w.with(func() { w.unreached = nil })
+		w.after(time.Hour, 1, 12)
+		equal(t, "obstacle", w.status().Obstacle, "")
 	})
 }
 

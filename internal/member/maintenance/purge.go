@@ -8,34 +8,60 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
 )
 
 // PreparePurge makes this member's vnodes delete all that was deleted or overwritten at another member, or
-// has expired, by the time upTo. It skips the members that are down, and the hints for them.
-func (mr *Runner) PreparePurge(ctx context.Context) (upTo time.Time, _ error) {
+// has expired, by the time upTo. It skips the unreached members, and the hints for them. Any of them may
+// have the only copy of a deletion, as an owner or as a fallback.
+func (mr *Runner) PreparePurge(ctx context.Context) (upTo time.Time, unreached []string, _ error) {
 	upTo, isKnown := mr.newInput().ExpiredBy()
 	if !isKnown {
-		return upTo, errors.New("too few members agree on the time")
+		return upTo, nil, errors.New("too few members agree on the time")
 	}
 	if !mr.node.State().Ring.HasOwners() {
-		return upTo, nil
+		return upTo, nil, nil
 	}
+	unreached = mr.Unreached()
+	compare := func(ctx context.Context) error { return mr.compareWithOwners(ctx, unreached) }
+	sweepSiblings := func(ctx context.Context) error { return mr.sweepSiblings(ctx, upTo) }
+	// The first comparison may bring expired values. The second brings the deletions of the steps before it.
 	for _, step := range []func(context.Context) error{
-		mr.checkOwnsAllData, mr.deliverHints, mr.purgeRedis, mr.sweep, mr.compareWithAllOwners, mr.eraseKeyLogs,
+		mr.checkOwnsAllData, mr.deliverHints, compare, mr.purgeRedis, mr.sweep, sweepSiblings, compare, mr.eraseKeyLogs,
 	} {
 		if err := step(ctx); err != nil {
-			return upTo, err
+			return upTo, nil, err
 		}
 	}
-	return upTo, nil
+	return upTo, unreached, nil
 }
 
-// checkOwnsAllData returns an error if the member may have data of former partitions, which gets no deletions.
+// Unreached returns the names of the storage members that this member can't reach, sorted.
+func (mr *Runner) Unreached() (names []string) {
+	for id, m := range mr.node.State().Members {
+		if m.Role == state.RoleStorage && !m.Gone && !mr.coord.Reaches(id) {
+			names = append(names, m.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// checkOwnsAllData returns an error if the member may have data of former or future partitions, which
+// gets no deletions.
 func (mr *Runner) checkOwnsAllData(context.Context) error {
+	for _, move := range mr.node.State().Moves {
+		if move.To == mr.self {
+			return fmt.Errorf("partition %d has yet to move to the member", move.Partition)
+		}
+	}
 	if n := mr.Status().Former; n > 0 {
 		return fmt.Errorf("the member has yet to drop its data of %d partitions that it no longer owns", n)
 	}
@@ -69,23 +95,109 @@ func (mr *Runner) sweep(ctx context.Context) error {
 	}
 }
 
-// compareWithAllOwners compares each partition that the member owns with its other owners that are up.
-func (mr *Runner) compareWithAllOwners(ctx context.Context) error {
+// sweepSiblings deletes the expired siblings of keys that have other values. No index lists them, so it
+// reads the keys of all bucket types with siblings.
+func (mr *Runner) sweepSiblings(ctx context.Context, by time.Time) error {
 	clusterState := mr.node.State()
+	for _, t := range clusterState.BucketTypes {
+		if t.Linearizable || t.LastWriteWins || t.Data.Kind != crdt.None || t.Name == state.RedisPagesType {
+			continue
+		}
+		for _, p := range allPartitions(clusterState) {
+			if !clusterState.Ring.IsOwner(p, t.N, mr.self) {
+				continue
+			}
+			lower, upper := storage.TypeRange(uint32(p), []byte(t.Name))
+			if err := mr.sweepSiblingsIn(ctx, lower, upper, by); err != nil {
+				return fmt.Errorf("deleting the expired siblings of partition %d: %w", p, err)
+			}
+		}
+	}
+	return nil
+}
+
+func (mr *Runner) sweepSiblingsIn(ctx context.Context, lower, upper []byte, by time.Time) error {
+	for lower != nil && ctx.Err() == nil {
+		var deletions []replica.Write
+		var next []byte
+		size := 0
+		err := mr.store.Scan(lower, upper, func(key, record []byte) bool {
+			if size >= pageBytes {
+				next = slices.Clone(key)
+				return false
+			}
+			size += len(key) + len(record)
+			o, _ := causal.DecodeObject(record) // a scrub restores the corrupt records
+			for _, s := range o.Siblings {
+				if s.Tombstone || !s.Expired(by.UnixMilli()) {
+					continue
+				}
+				if k, err := storage.ParseDataKey(key); err == nil {
+					name := replica.Key{Type: string(k.BucketType), Bucket: string(k.Bucket), Key: string(k.Key)}
+					deletions = append(deletions, replica.SweepSibling(name, s.Dot))
+				}
+			}
+			return true
+		})
+		for i := 0; i < len(deletions) && err == nil; i++ {
+			_, err = mr.coord.Write(ctx, deletions[i], false)
+		}
+		if err != nil {
+			return err
+		}
+		mr.AwaitBudget(ctx, size)
+		lower = next
+	}
+	return cancellationError(ctx)
+}
+
+// compareWithOwners compares all that the member stores with its owners, except the skipped members.
+func (mr *Runner) compareWithOwners(ctx context.Context, skipped []string) error {
+	clusterState := mr.node.State()
+	hasCopies := len(upkeep.CopyHolders(clusterState)) > 0
 	partitions := allPartitions(clusterState)
 	errs := make([]error, len(partitions))
 	forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) {
-		owners := clusterState.Ring.Owners(p)
+		owners, compare := clusterState.Ring.Owners(p), mr.compareCopy
+		if slices.Contains(owners, mr.self) {
+			compare = func(ctx context.Context, pair handoff.Pair) antiEntropyResult { return mr.compare(ctx, pair, "") }
+		} else if !hasCopies {
+			return
+		}
 		for _, id := range owners {
-			if id == mr.self || !slices.Contains(owners, mr.self) || !mr.coord.Reaches(id) {
+			name := clusterState.NameOf(id)
+			if id == mr.self || slices.Contains(skipped, name) {
 				continue
 			}
-			if c := mr.compareWithRetries(ctx, handoff.Pair{Partition: p, Peer: id}, ""); c.err != nil {
-				errs[p] = fmt.Errorf("comparing partition %d with member %s: %w", p, clusterState.NameOf(id), c.err)
+			c := retryWhileBusy(ctx, func() antiEntropyResult { return compare(ctx, handoff.Pair{Partition: p, Peer: id}) })
+			if c.err != nil {
+				errs[p] = fmt.Errorf("comparing partition %d with member %s: %w", p, name, c.err)
 			}
 		}
 	})
 	return cmp.Or(append(errs, cancellationError(ctx))...)
+}
+
+// compareCopy compares this member's copy of the keys with n=all, if it has one, with an owner. It runs
+// the session that the owner would run.
+func (mr *Runner) compareCopy(ctx context.Context, pair handoff.Pair) antiEntropyResult {
+	r, p := mr.node.State().Ring, pair.Partition
+	if _, err := mr.AskOwn(ctx, p, replica.Status{}); err != nil && replica.KindOf(err) == replica.KindNotOwner {
+		return antiEntropyResult{}
+	}
+	slot, isOwner := r.SlotOf(p, pair.Peer)
+	if !isOwner {
+		return antiEntropyResult{err: errors.New("the owners have changed")}
+	}
+	x := handoff.NewSession(handoff.SessionConfig{
+		Partition: p, Self: pair.Peer, Peer: mr.self, SelfSlot: slot, PeerSlot: r.Replicas(),
+		Replicas: r.Replicas(), FirstReplicas: r.FirstReplicas(), Leaves: replica.Leaves(r.Partitions()),
+		SecondLook: catchUpRecheckAfter, Sending: mr.config.Sending,
+	})
+	if err := mr.transfers.runAt(ctx, r.Epoch(), p, x); err != nil {
+		return antiEntropyResult{busy: x.Busy(), err: err}
+	}
+	return antiEntropyResult{}
 }
 
 // eraseKeyLogs removes the names of changed keys from the key logs of the member's vnodes.

@@ -363,7 +363,7 @@ var servingRows = []row{
 			"internal/base/clock", "internal/base/event", "internal/monitor/metrics", "internal/monitor/reading",
 			"replica/txn", "internal/feature/txn/strict", "internal/feature/redis/store", // only to settle transactions, and to salvage Redis' keys
 			"internal/admin/reports",
-			"replica/crdt",             // only to tell counters in a salvage
+			"replica/crdt",             // only to tell data types in a salvage or a purge
 			"internal/request/records", // only for the rules for entities
 			"storage/pebblestore",      // only for scrubs, and for the store that is salvaged
 		},

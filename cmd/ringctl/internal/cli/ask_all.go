@@ -96,6 +96,9 @@ func OfAnswering(missing int) string {
 
 // Reason returns the bare message of err, for a line of output that already names the member.
 func Reason(err error) string {
+	if exit.IsOutdated(err) {
+		return exit.UpgradeHint
+	}
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Message != "" {
 		return e.Message
 	}

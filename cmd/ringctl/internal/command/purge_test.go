@@ -3,6 +3,7 @@ package command
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,9 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/ringd/ringd"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -138,15 +142,22 @@ func TestPurgeLeavesNoErasedValue(t *testing.T) {
 	p.ok(words("put b recent", secret("recent"))...)
 	p.ok(words("put b expired --ttl 1s", secret("expired"))...)
 	p.ok(words("put b expired --ttl 1s --bucket-type strict", document("strict, expired"))...)
+	p.ok(words("put b siblings", "kept")...)
+	p.ok(words("put b siblings --overwrite=false --ttl 1s", secret("expired sibling"))...)
 	p.runAll(`delete b deleted large recent; put b overwritten new; delete b k --bucket-type strict;
 		put b replaced new --bucket-type strict; delete b k --bucket-type indexed; delete b k --bucket-type everywhere;
 		register assign b k new --bucket-type registers`)
 	redis.Talk("DEL session => 1")
 	p.awaitGone("get b expired")
 	p.awaitGone("get b expired --bucket-type strict")
+	wait.Until(t, "a sibling has expired", func() bool {
+		code, _, _ := p.run(words("get b siblings")...)
+		return code == exit.OK
+	})
 
 	p.wantPurgeOf("deleted", "overwritten", "large", "missed deletion", "dropped", "strict", "strict, overwritten", "indexed",
-		"n=all", "register", "redis", "hinted", "recent", "expired", "strict, expired")
+		"n=all", "register", "redis", "hinted", "recent", "expired", "strict, expired", "expired sibling")
+	p.prints("kept", "get b siblings")
 	p.prints(large("kept"), "get b kept")
 	mentions(t, p.ok(words("status")...), "purged      up to 20")
 }
@@ -175,9 +186,10 @@ func TestPurgeReachesWhatStaysForATime(t *testing.T) {
 		t.Error("the search does not find the receipt")
 	}
 
-	p.runAll("settings set purge_every 1s")
+	p.runAll("settings set purge_every 2s")
 	var left map[string][]string
-	if !wait.Holds(func() bool { left = p.onDisk("receipt", "name", "element", "reply"); return len(left) == 0 }) {
+	patient := wait.Limits{Within: 5 * time.Minute, Every: time.Second}
+	if !patient.Holds(func() bool { left = p.onDisk("receipt", "name", "element", "reply"); return len(left) == 0 }) {
 		t.Errorf("scheduled purges leave %q", left)
 	}
 }
@@ -198,13 +210,119 @@ func TestPurgeReachesRedisKeys(t *testing.T) {
 	c.Talk("LTRIM list 1 -1 => OK\nHDEL hash f => 1\nZREM sorted " + secret("member") + " => 1\nDEL deleted => 1")
 	c.Talk("HDEL {large}hash f => 1\nDEL {large}deleted => 1\nPEXPIRE {large}expired 500 => 1")
 	c.Talk("SET {small}kept v => OK\nSET {small}expired " + secret("expired in a tag") + " PX 500 => OK")
+	for name, size := range map[string]int{"long string": 30_000, "longer string": 300_000} {
+		expect.Equal(t, "the reply to SET", c.Call("SET", name, secret(name)+strings.Repeat("x", size), "PX", "500").Text, "OK")
+	}
 	c.Talk("SET clock v PX 500 => OK")
 	wait.Until(t, "the keys have expired", func() bool { return c.Call("EXISTS", "clock").Integer == 0 })
 
-	p.wantPurgeOf("element", "field", "member", "shelved", "shelved, expired", "field on a shelf", "large key", "expired in a tag")
+	p.wantPurgeOf("element", "field", "member", "shelved", "shelved, expired", "field on a shelf", "large key", "expired in a tag",
+		"long string", "longer string")
 	c.Talk("LLEN list => 600\nHLEN hash => 1000\nZCARD sorted => 1000\nHLEN {large}hash => 1000\nGET {small}kept => v\nDBSIZE => 205")
 	expect.Equal(t, "fields", len(c.Call("HVALS", "hash").Elements), 1000)
 	expect.Equal(t, "elements", len(c.Call("LRANGE", "list", "0", "-1").Elements), 600)
+}
+
+// Elements all over large keys are removed or overwritten, so that many pages keep old ones.
+func TestPurgeReachesAllPagesOfRedisKeys(t *testing.T) {
+	t.Parallel()
+	p := startPurged(t, 1)
+	c := redistest.Dial(t, p.cluster.Member("m1").Endpoints().Redis)
+	const count, apart = 3000, 97
+	keys := []struct{ name, add, addOne, remove, removeOne, size string }{
+		{"hash", "HSET hash", "%[1]d %[2]s", "HDEL hash", "%[1]d", "HLEN hash"},
+		{"values", "HSET values", "%[1]d %[2]s", "HSET values", "%[1]d new", ""},
+		{"fields", "HSET fields", "%[2]s v", "HDEL fields", "%[2]s", "HLEN fields"},
+		{"set", "SADD set", "%[2]s", "SREM set", "%[2]s", "SCARD set"},
+		{"sorted", "ZADD sorted", "%[1]d %[2]s", "ZREM sorted", "%[2]s", "ZCARD sorted"},
+		{"shelf", "MSET", "{tag}%[1]d %[2]s", "DEL", "{tag}%[1]d", ""},
+	}
+	var names []string
+	for _, k := range keys {
+		add, remove := strings.Fields(k.add), strings.Fields(k.remove)
+		for i := range count {
+			text := fmt.Sprintf("%0200d", i)
+			if i%apart == 0 {
+				text = fmt.Sprint(text, secret(k.name))
+				remove = append(remove, strings.Fields(fmt.Sprintf(k.removeOne, i, text))...)
+			}
+			add = append(add, strings.Fields(fmt.Sprintf(k.addOne, i, text))...)
+		}
+		for _, args := range [][]string{add, remove} {
+			wait.Until(t, args[0]+" is applied", func() bool { return !c.Call(args...).IsError() })
+		}
+		names = append(names, k.name)
+	}
+	p.wantPurgeOf(names...)
+	const left = count - (count+apart-1)/apart
+	for _, k := range keys {
+		if k.size != "" {
+			c.Talk(fmt.Sprint(k.size, " => ", left))
+		}
+	}
+	c.Talk(fmt.Sprint("DBSIZE => ", left+len(keys)-1))
+	expect.Equal(t, "values", len(c.Call("HVALS", "values").Elements), count)
+	expect.Equal(t, "members", len(c.Call("ZRANGE", "sorted", "0", "-1").Elements), left)
+}
+
+// m3 misses deletions as an owner and, for n=all, as the holder of a copy. Only its purge can fetch them.
+func TestPurgeOfAMemberThatIsCutOffDoesNotCount(t *testing.T) {
+	t.Parallel()
+	p := startPurged(t, 4)
+	p.runAll("settings set anti_entropy_every 0 hint_bytes_max 0; bucket-type create everywhere --n all")
+	const eightKeys = "1 2 3 4 5 6 7 8"
+	for key := range strings.FieldsSeq(eightKeys) {
+		p.ok(words("put b --w all "+key, secret("owned"))...)
+		p.ok(words("put b --w all --bucket-type everywhere "+key, secret("copied"))...)
+	}
+	expect.NoError(t, p.cluster.Repair(t.Context()))
+	p.cluster.Cut("m3")
+	p.runAll("delete b " + eightKeys + " --no-sloppy; delete b " + eightKeys + " --no-sloppy --bucket-type everywhere; purge")
+	var said *ringdv1.DescribePurgeResponse
+	wait.Until(t, "m3 has ended its purge", func() bool {
+		said, _ = ringdv1.NewPurgesClient(p.cluster.Member("m3").Client().Conn()).DescribePurge(t.Context(), new(ringdv1.DescribePurgeRequest))
+		return said.GetCompleted() > 0 || strings.Contains(said.GetWaitsBecause(), "can't reach m1, m2, m4")
+	})
+	expect.Equal(t, "purged up to", said.GetPurgedUpToUnixMs(), 0)
+	p.wantOnDisk("owned", "copied")
+	p.fails(exit.Failed, "member m3 can't be purged", words("purge --wait --patience 0s")...)
+
+	expect.NoError(t, p.cluster.Heal(t.Context()))
+	wait.Limits{Within: 5 * time.Minute}.Until(t, "the members have purged again", func() bool {
+		return strings.Contains(p.ok(words("status")...), "purged      up to")
+	})
+	if left := p.onDisk("owned", "copied"); len(left) > 0 {
+		t.Errorf("left are %q", left)
+	}
+}
+
+func TestMemberOfAnEarlierReleaseNeedsAnUpgrade(t *testing.T) {
+	s := startReal(t, grpc.StreamInterceptor(func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+		switch info.FullMethod {
+		case ringdv1.Purges_StartPurge_FullMethodName:
+			return status.Error(codes.Unimplemented, "unknown service ringd.v1.Purges")
+		case ringdv1.GroupOwners_AssignGroup_FullMethodName:
+			return status.Error(codes.Unimplemented, "unknown service ringd.v1.GroupOwners")
+		case ringdv1.Drops_DeletePrefix_FullMethodName:
+			return status.Error(codes.Unimplemented, "unknown method DeletePrefix for service ringd.v1.Drops")
+		}
+		return handle(server, stream)
+	}))
+	s.fails(exit.Failed, "member m1 can't be purged: "+exit.UpgradeHint, words("purge --wait")...)
+	s.fails(exit.Failed, s.member.address+"); "+exit.UpgradeHint, words("bucket delete b --prefix a --yes")...)
+	s.fails(exit.Failed, s.member.address+"); "+exit.UpgradeHint, words("groups assign b --group g --to u")...)
+}
+
+func TestPurgeReachesTheRecordsOfJointWrites(t *testing.T) {
+	t.Parallel()
+	p := startPurged(t, 3)
+	p.runAll("bucket-type create strict --strict")
+	wait.Until(t, "a transaction was a joint write", func() bool {
+		p.runAll("transact --bucket-type strict put b 1 " + secret("joint") + " put b 2 " + secret("joint"))
+		return clustertest.Metric(t, p.cluster, "ringd_transaction_joint_total", "m1", "m2", "m3") > 0
+	})
+	p.runAll("transact --bucket-type strict delete b 1 put b 2 new")
+	p.wantPurgeOf("joint")
 }
 
 func TestPurgeNamesAMemberThatCantBePurged(t *testing.T) {

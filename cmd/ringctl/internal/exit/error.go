@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/format/knownerror"
@@ -79,6 +80,10 @@ func Of(err error) *Error {
 		e.Lasting = c.Lasting
 		e.Code = codeOf(c.Code)
 		e.Hint = hint(c)
+		if IsOutdated(c) {
+			e.Code = Failed
+			e.Hint = UpgradeHint
+		}
 		return e
 	}
 	switch {
@@ -90,6 +95,19 @@ func Of(err error) *Error {
 		e.Code = Unknown
 	}
 	return e
+}
+
+// UpgradeHint is the advice for a member that [IsOutdated].
+const UpgradeHint = "the member runs an earlier release, which can't do that: upgrade it"
+
+// IsOutdated reports whether err comes from a member whose release lacks the RPC. gRPC has only its text for that.
+func IsOutdated(err error) bool {
+	c, ok := errors.AsType[*client.Error](err)
+	if !ok || c.Code != client.CodeInvalid {
+		return false
+	}
+	return strings.HasPrefix(c.Message, "unknown service ringd.") ||
+		strings.HasPrefix(c.Message, "unknown method ") && strings.Contains(c.Message, " for service ringd.")
 }
 
 // OfStop returns the exit code of a bulk command that stopped because of err: Denied or Failed. A

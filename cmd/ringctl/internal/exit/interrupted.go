@@ -22,5 +22,8 @@ func Stopped(what string, err error, hint string) error {
 	if errors.Is(err, ErrInterrupted) {
 		return New(Failed, hint, "interrupted")
 	}
+	if IsOutdated(err) {
+		hint = UpgradeHint
+	}
 	return New(OfStop(err), hint, "%s stopped: %v", what, err)
 }

@@ -3,10 +3,8 @@ package feeds
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -142,9 +140,6 @@ leave BUCKET out if it reads the whole bucket type.`,
 func assignGroup(ctx context.Context, ctl *cli.Session, c *client.Client, r *ringdv1.AssignGroupRequest) error {
 	done, err := ringdv1.NewGroupOwnersClient(c.Conn()).AssignGroup(ctx, r)
 	switch {
-	case errors.Is(err, client.ErrInvalid) && strings.Contains(err.Error(), "unknown service"): // gRPC has only this text for it
-		return exit.New(exit.Failed, "upgrade it, or name an upgraded member with --addr",
-			"the member asked runs release 0.8, which can't assign a group")
 	case err != nil:
 		return err
 	case !done.Found:

@@ -36,8 +36,8 @@ overwritten or expired before the command. Members do that by themselves once in
 setting purge_every. A purge is no faster than transfer_rate, and continues after a
 restart. "ringctl status" shows up to which time the cluster is purged.
 
-purge first waits for hinted handoff and a repair. The exit code is 1 if a member can't be
-purged; the others are purged all the same. Ctrl-C ends only the waiting.`,
+The exit code is 1 if a member can't be purged. The others then purge what they know to be
+deleted. With --wait the command shows the progress, and Ctrl-C ends only the waiting.`,
 		Example: `  ringctl purge
   ringctl purge --wait`,
 		Args:              cobra.NoArgs,
@@ -114,8 +114,8 @@ func (p *clusterPurge) fail(name, reason string) {
 	p.failures = append(p.failures, fmt.Sprintf("member %s can't be purged: %s", name, printing.OneLine(reason)))
 }
 
-// start asks each member for a purge. It first spreads the deletions that only hints have, and those
-// that members with n=all copies lack, because a member can't fetch these itself.
+// start asks each member for a purge. It first waits for hinted handoff, because a member can't fetch the
+// deletions that only hints have.
 func (p *clusterPurge) start(ctx context.Context) error {
 	handoffs, err := cli.AskAll(ctx, p.client, func(
 		_ *ringdv1.Member, admin ringdv1.AdminClient,
@@ -125,11 +125,6 @@ func (p *clusterPurge) start(ctx context.Context) error {
 	if err == nil {
 		_, err = cli.CountFailed(handoffs)
 	}
-	if err != nil {
-		return err
-	}
-	totals := repairTotals{all: make(map[string]*ringdv1.RepairProgress)}
-	repairs, err := repairAll(ctx, p.client, new(ringdv1.RepairRequest), &totals)
 	if err != nil {
 		return err
 	}
@@ -148,16 +143,6 @@ func (p *clusterPurge) start(ctx context.Context) error {
 			p.fail(name, cli.Reason(of.Err))
 		} else {
 			p.pending[of.Member.GetId()] = &memberPurge{name: name, number: of.Said.GetNumber(), wellAt: time.Now()}
-		}
-	}
-	if len(p.failures) > 0 {
-		return err // a member that is down explains the failures of the repair
-	}
-	for _, of := range repairs {
-		if of.Err != nil {
-			p.fail(printing.Name(of.Member.GetName()), "its repair has failed: "+cli.Reason(of.Err))
-		} else if repair := totals.all[of.Member.GetId()]; repair.GetSessionsFailed() > 0 {
-			p.fail(printing.Name(of.Member.GetName()), "its repair has failed: "+repair.GetLastError())
 		}
 	}
 	return err
@@ -219,10 +204,11 @@ func (p *clusterPurge) poll(ctx context.Context) error {
 			m.obstacle = of.Said.GetWaitsBecause()
 		}
 	}
+	hasFailed := len(p.failures) > 0 // patience can't save the command then
 	for id, m := range p.pending {
 		if m.obstacle == "" {
 			m.wellAt = time.Now()
-		} else if time.Since(m.wellAt) > p.patience {
+		} else if hasFailed || time.Since(m.wellAt) > p.patience {
 			p.fail(m.name, m.obstacle)
 			delete(p.pending, id)
 		}
