@@ -31,7 +31,7 @@ const (
 // Topics passes messages to those who are subscribed at that moment, at any member. Nothing is stored. A subscriber gets
 // a message at most once, and is told when it may have missed some.
 //
-// In a grant, a topic is a bucket of the bucket type "$topics".
+// In a grant, a topic is a bucket of a made-up bucket type, whose name is a dollar sign followed by "topics".
 type TopicsClient interface {
 	// Publish returns when the member has taken the messages. It waits for no subscriber.
 	Publish(ctx context.Context, in *PublishRequest, opts ...grpc.CallOption) (*PublishResponse, error)
@@ -96,7 +96,7 @@ type Topics_SubscribeClient = grpc.ServerStreamingClient[SubscribeResponse]
 // Topics passes messages to those who are subscribed at that moment, at any member. Nothing is stored. A subscriber gets
 // a message at most once, and is told when it may have missed some.
 //
-// In a grant, a topic is a bucket of the bucket type "$topics".
+// In a grant, a topic is a bucket of a made-up bucket type, whose name is a dollar sign followed by "topics".
 type TopicsServer interface {
 	// Publish returns when the member has taken the messages. It waits for no subscriber.
 	Publish(context.Context, *PublishRequest) (*PublishResponse, error)
