@@ -17,7 +17,7 @@ import (
 // defineFlags registers a flag for each setting in c, using c's current values as the defaults. The
 // configuration file and the environment are applied through these same flags.
 func defineFlags(flags *pflag.FlagSet, c *ringd.Config) {
-	flags.Var(new(pathFlag), "config", "YAML file with settings by the names of the flags")
+	flags.Var(new(configFlag), "config", "YAML file with settings by the names of the flags")
 	flags.Var((*pathFlag)(&c.DataDir), "data-dir", "directory of this member's data; made if it is not there")
 	flags.StringVar(&c.Name, "name", "",
 		"name of this member, unique in the cluster and permanent (default: the host's name at the first start)")

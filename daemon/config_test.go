@@ -31,6 +31,17 @@ func configured(t *testing.T, file string, environ []string, args ...string) (ri
 	return config, err
 }
 
+func TestSecondConfigFileIsRefused(t *testing.T) {
+	t.Parallel()
+	err := Command("ringd").ParseFlags([]string{"--config", "base.yaml", "--config", "local.yaml"})
+	if err == nil || !strings.Contains(err.Error(), "--config is given twice") {
+		t.Errorf("the error is %v", err)
+	}
+	if c, err := configured(t, "zone: a", []string{"RINGD_CONFIG=other.yaml"}); err != nil || c.Zone != "a" {
+		t.Errorf("the flag does not override the variable: zone %q, %v", c.Zone, err)
+	}
+}
+
 func TestConfigFileIsTakenAsWritten(t *testing.T) {
 	t.Parallel()
 	for _, written := range []string{

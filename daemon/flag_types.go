@@ -42,6 +42,17 @@ func (p *pathFlag) String() string { return string(*p) }
 // FlagSet.GetString.
 func (p *pathFlag) Type() string { return "string" }
 
+// configFlag is the value of --config.
+type configFlag struct{ pathFlag }
+
+// Set implements pflag.Value. It refuses a second file, because the settings of the first would be lost.
+func (c *configFlag) Set(text string) error {
+	if c.pathFlag != "" {
+		return errors.New("--config is given twice: put all settings into one file")
+	}
+	return c.pathFlag.Set(text)
+}
+
 // byteSizeFlag is a flag with a number of bytes, with or without a unit.
 type byteSizeFlag int64
 
