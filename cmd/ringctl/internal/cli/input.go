@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
@@ -16,7 +17,7 @@ import (
 const InputBytesMax = 64 << 20
 
 // ReadValue returns the value to store. It comes from the named file if fromFile is set, and
-// otherwise from rest[0], the argument after KEY, where "-" means stdin.
+// otherwise from rest[0], the argument after KEY, where "-" means stdin unless it follows "--".
 func (s *Session) ReadValue(rest []string, file string, fromFile bool) ([]byte, error) {
 	switch {
 	case fromFile && len(rest) > 0:
@@ -31,10 +32,15 @@ func (s *Session) ReadValue(rest []string, file string, fromFile bool) ([]byte, 
 	case len(rest) == 0:
 		return nil, exit.New(exit.Usage,
 			`use "ringctl put BUCKET KEY VALUE", --file, or - for stdin`, "VALUE is missing")
-	case rest[0] == "-":
+	case rest[0] == "-" && !s.endsWithLiteralDash():
 		return readBounded(s.In, "stdin")
 	}
 	return []byte(rest[0]), nil
+}
+
+// endsWithLiteralDash reports whether the last argument is a "-" that follows "--".
+func (s *Session) endsWithLiteralDash() bool {
+	return slices.Contains(s.Args, "--") && s.Args[len(s.Args)-1] == "-"
 }
 
 func readBounded(r io.Reader, name string) ([]byte, error) {

@@ -73,6 +73,9 @@ func withDashes(ctl *cli.Session, cmd *cobra.Command, typed string) (line string
 	if err := cmd.ValidateArgs(arguments); err != nil {
 		return "", false
 	}
+	if slices.Contains(values, "-") && cmd.Flags().Lookup("file") != nil {
+		return ", and give --file /dev/stdin in place of -", true // after "--", the dash would be stored
+	}
 	line = ": ringctl"
 	for _, arg := range slices.Concat(ctl.Args[:at], flags, []string{"--", ctl.Args[at]}, values) {
 		line += " " + printing.ShellWord(arg)

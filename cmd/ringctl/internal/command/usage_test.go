@@ -7,6 +7,17 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 )
 
+func TestDashAfterDashesIsAValue(t *testing.T) {
+	s := startReal(t)
+	for typed, want := range map[string]string{"put b k -- -": "-", "put -- b k -": "-", "put b k -": "piped", "put b k - --": "piped"} {
+		s.in = strings.NewReader("piped")
+		s.ok(strings.Fields(typed)...)
+		if got := s.ok("get", "b", "k"); got != want {
+			t.Errorf("%s has stored %q, want %q", typed, got, want)
+		}
+	}
+}
+
 // TestTypedWrong: what newcomers type is answered with what to type instead.
 func TestTypedWrong(t *testing.T) {
 	s := startReal(t)
@@ -14,6 +25,7 @@ func TestTypedWrong(t *testing.T) {
 		typed, says string
 	}{
 		{"put k -x 5", "put -- before it, after all flags: ringctl put k -- -x 5"},
+		{"put k -x -", "put -- before it, after all flags, and give --file /dev/stdin in place of -"},
 		{"put carts alice -x", ": ringctl put carts alice -- -x"},
 		{"put carts alice --hello", ": ringctl put carts alice -- --hello"},
 		{"put carts -x --timeout 1s y", ": ringctl put carts --timeout 1s -- -x y"},

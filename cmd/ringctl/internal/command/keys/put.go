@@ -28,7 +28,7 @@ func putCommand(ctl *cli.Session) *cobra.Command {
 		Use: "put BUCKET KEY [VALUE | --file FILE | -]", SuggestFor: []string{"write", "store"},
 		Short: "Write a key",
 		Long: `put writes a value: the argument VALUE, the bytes of a file, or, for "-", those of
-stdin.
+stdin. After "--", a "-" is the value itself.
 
 The value replaces all that a quorum of the key's owners has. With --context, it replaces
 only what was read with that context, and later writes stay as its siblings. With
