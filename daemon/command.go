@@ -6,6 +6,8 @@
 package daemon
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,7 +82,17 @@ func Run(cmd *cobra.Command) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if ran, err := cmd.ExecuteContextC(ctx); err != nil && !errors.Is(err, context.Canceled) {
+	// Cobra ignores errors in writing the help.
+	var helpErr error
+	help := cmd.HelpFunc()
+	cmd.SetHelpFunc(func(c *cobra.Command, args []string) {
+		out := bufio.NewWriter(c.OutOrStdout())
+		c.SetOut(out)
+		help(c, args)
+		helpErr = out.Flush()
+	})
+	ran, err := cmd.ExecuteContextC(ctx)
+	if err = cmp.Or(err, helpErr); err != nil && !errors.Is(err, context.Canceled) {
 		reportFailure(cmd.Name(), ran.Flags(), err)
 		stop()
 		os.Exit(exitStatus(err))

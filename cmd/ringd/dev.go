@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -189,7 +191,9 @@ func runDev(ctx context.Context, c devConfig, resets <-chan struct{}, stdout, st
 		c.remember(members)
 	}
 	// Use a single write, so that log lines on the same terminal can't interleave with it.
-	fmt.Fprint(stdout, text)
+	if _, err := fmt.Fprint(stdout, text); err != nil && !errors.Is(err, syscall.EPIPE) {
+		return err
+	}
 	select {
 	case <-ctx.Done():
 	case <-resets:

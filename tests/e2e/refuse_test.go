@@ -139,6 +139,25 @@ func TestRefusesBadSettings(t *testing.T) {
 	}
 }
 
+func TestOutputToAFullDevice(t *testing.T) {
+	t.Parallel()
+	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
+	if err != nil {
+		t.Skip(err)
+	}
+	defer full.Close()
+	for _, line := range []string{"--help", "dev --help", "--version", "dev --nodes 1 --base-port 0 --dir dev"} {
+		var said strings.Builder
+		cmd := exec.CommandContext(within(t), proctest.Binary(t, "ringd"), strings.Fields(line)...)
+		cmd.Dir = t.TempDir()
+		cmd.Stdout = full
+		cmd.Stderr = &said
+		if err := cmd.Run(); err == nil || !strings.Contains(said.String(), syscall.ENOSPC.Error()) {
+			t.Errorf("ringd %s: %v\n%s", line, err, &said)
+		}
+	}
+}
+
 func TestConfigFileAndEnvironment(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "ringd.yaml")
 	if err := os.WriteFile(path, []byte("bootstrap: true\nreplicas: 1\npartitions: 8\nzone: from-file\n"), 0o644); err != nil {

@@ -2,10 +2,12 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"sync/atomic"
+	"syscall"
 
 	"golang.org/x/text/runes"
 	"golang.org/x/text/transform"
@@ -24,6 +26,8 @@ type terminalWriter struct {
 	columns atomic.Int64
 	// answered is true once the command has written any part of its result.
 	answered atomic.Bool
+	// failure is the error of the first write that failed.
+	failure atomic.Pointer[error]
 }
 
 // columnsMin is the narrowest width at which output is wrapped. Table headers need that much.
@@ -45,6 +49,14 @@ func (w *terminalWriter) Write(p []byte) (int, error) {
 	if len(p) > 0 {
 		w.answered.Store(true)
 	}
+	n, err := w.write(p)
+	if err != nil {
+		w.failure.CompareAndSwap(nil, &err)
+	}
+	return n, err
+}
+
+func (w *terminalWriter) write(p []byte) (int, error) {
 	if w.text == nil {
 		return w.stream.Write(p)
 	}
@@ -95,6 +107,16 @@ func (s *Session) Note(text string) { fmt.Fprintln(s.Err, "note:", text) }
 func (s *Session) Data() io.Writer {
 	s.out.columns.Store(0)
 	return s.out
+}
+
+// OutError returns an error if a write to stdout has failed, as on a full device. A closed pipe is no
+// failure: its reader has all that it wants.
+func (s *Session) OutError() error {
+	failure := s.out.failure.Load()
+	if failure == nil || errors.Is(*failure, syscall.EPIPE) {
+		return nil
+	}
+	return fmt.Errorf("the output is incomplete, but what the command has changed stays: %w", *failure)
 }
 
 // SetAnswered records whether the command's result goes to stdout. If it does, Report will not

@@ -2,6 +2,7 @@ package command
 
 import (
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
@@ -92,3 +93,17 @@ func TestErrorsWhereTheResultWouldBe(t *testing.T) {
 }
 
 func second(_ exit.Code, out, _ string) string { return out }
+
+func TestOutputThatCannotBeWritten(t *testing.T) {
+	s := startReal(t)
+	s.ok("put", "b", "k", "v")
+	s.out = writerFunc(func([]byte) (int, error) { return 0, syscall.ENOSPC })
+	for _, line := range []string{
+		"--help", "--version", "help format", "completion bash", "put b k v", "get b k", "keys b", "count b", "status", "members",
+		"settings", "alarms", "export --bucket b", "delete b k", "transfers --watch", "top --watch", "alarms --watch",
+	} {
+		if code, _, errOut := s.run(strings.Fields(line)...); code != exit.Failed || !strings.Contains(errOut, syscall.ENOSPC.Error()) {
+			t.Errorf("ringctl %s: exit code %d\n%s", line, code, errOut)
+		}
+	}
+}

@@ -64,13 +64,15 @@ func Main(ctx context.Context, args []string, getenv func(string) string, versio
 	root := newRoot(ctl, version)
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
-	if err == nil {
-		return exit.OK
-	}
 	var e *exit.Error
-	if r, ok := errors.AsType[*runError](err); ok {
+	switch r, hasRun := errors.AsType[*runError](err); {
+	case hasRun:
 		e = exit.Of(r.error)
-	} else {
+	case ctl.OutError() != nil:
+		e = exit.Of(ctl.OutError())
+	case err == nil:
+		return exit.OK
+	default:
 		e = exit.New(exit.Usage, fmt.Sprintf("see %q", cmd.CommandPath()+" --help"), "%s",
 			printing.FirstLine(err.Error()))
 	}

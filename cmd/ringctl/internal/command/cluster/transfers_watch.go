@@ -34,6 +34,9 @@ func watchTransfers(ctx context.Context, ctl *cli.Session, c *client.Client, eve
 		default:
 			return err
 		}
+		if err := ctl.OutError(); err != nil {
+			return err
+		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
