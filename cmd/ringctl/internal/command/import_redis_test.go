@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bufio"
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
@@ -16,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/redistest"
 )
@@ -26,7 +26,7 @@ func TestImportRedis(t *testing.T) {
 	for name, test := range map[string]func(*session, *redistest.Conn){
 		"types and expiries": importsRedisTypes, "failures": namesRedisFailures, "logins": logsInToRedis, "TLS": importsRedisOverTLS,
 		"large keys": importsLargeRedisKeys, "streams": importsRedisStreams, "mixed sizes": importsRedisKeysOfMixedSizes,
-		"running consumers": noticesRedisConsumers,
+		"running consumers": noticesRedisConsumers, "fields that expire": refusesExpiringFields,
 	} {
 		t.Run(name, func(t *testing.T) {
 			target := redistest.Dial(t, cluster.Member("m1").Endpoints().Redis)
@@ -129,12 +129,26 @@ func noticesRedisConsumers(s *session, target *redistest.Conn) {
 	address := redistest.StartRedis(s.t)
 	consumer := redistest.Dial(s.t, address)
 	consumer.Talk("XADD jobs 1-1 k v => 1-1 \n XGROUP CREATE jobs g 0 => OK")
+	// The consumer reads just before the import asks what is pending.
+	relay := relayRedis(s.t, address, func(command []string) []string {
+		if command[0] == "XPENDING" {
+			consumer.Do("XREADGROUP GROUP g ann STREAMS jobs >")
+		}
+		return command
+	})
+	s.fails(exit.Failed, "stop its consumers", "import", "redis://"+relay)
+	target.Talk("DBSIZE => 0")
+}
+
+// relayRedis returns an address that passes one connection on to a Redis, with each command as change returns it.
+func relayRedis(t *testing.T, address string, change func(command []string) []string) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(err)
 	var relay sync.WaitGroup
-	defer relay.Wait()
-	defer listener.Close()
-	// The relay lets the consumer read just before the import asks what is pending.
+	t.Cleanup(func() {
+		listener.Close()
+		relay.Wait()
+	})
 	relay.Go(func() {
 		importer, err := listener.Accept()
 		if err != nil {
@@ -145,14 +159,43 @@ func noticesRedisConsumers(s *session, target *redistest.Conn) {
 		must(err)
 		defer source.Close()
 		relay.Go(func() { _, _ = io.Copy(importer, source) })
-		for lines := bufio.NewScanner(importer); lines.Scan(); fmt.Fprint(source, lines.Text(), "\r\n") {
-			if lines.Text() == "XPENDING" {
-				consumer.Do("XREADGROUP GROUP g ann STREAMS jobs >")
+		for commands := resp.NewReader(importer); ; {
+			command, err := commands.Command(resp.Limits{ArgumentsMax: 1 << 20, BytesMax: 1 << 30})
+			if err != nil {
+				return
 			}
+			fmt.Fprint(source, redistest.Command(change(command)...))
 		}
 	})
-	s.fails(exit.Failed, "stop its consumers", "import", "redis://"+listener.Addr().String())
-	target.Talk("DBSIZE => 0")
+	return listener.Addr().String()
+}
+
+// Debian's Redis is too old for HTTL, so a script answers in its place, by the names of the fields.
+func refusesExpiringFields(s *session, target *redistest.Conn) {
+	const httl = `local known, ttls = {expiring = 15, vanished = -2}, {}
+		for i = 4, #ARGV do ttls[i-3] = known[ARGV[i]] or -1 end
+		return ttls`
+	address := redistest.StartRedis(s.t)
+	source := redistest.Dial(s.t, address)
+	addMany(s.t, source, "HSET large", "%[1]d %04000[1]d", 600)
+	addMany(s.t, source, "HSET bulky", "%[1]d %04000[1]d", 600)
+	source.Talk(`HSET tokens laptop a expiring b => 2
+		HSET raced laptop a vanished b => 2
+		HSET session vanished a => 1
+		EXPIRE session 100000 => 1
+		HSET large expiring a => 1
+		HSET plain state expiring => 1
+		SADD set expiring => 1`)
+	relay := relayRedis(s.t, address, func(command []string) []string {
+		if command[0] == "HTTL" {
+			return append([]string{"EVAL", httl, "0"}, command[1:]...)
+		}
+		return command
+	})
+	_, _, errOut := s.run("import", "redis://"+relay)
+	mentions(s.t, errOut, "key tokens: the hash has fields that expire", "key large: the hash has fields that expire",
+		"key raced: a field has expired", "3 of 7 keys were not copied")
+	target.Talk("EXISTS plain set bulky => 3\nDBSIZE => 3")
 }
 
 func namesRedisFailures(s *session, target *redistest.Conn) {

@@ -67,6 +67,9 @@ func copyByScan(command string, width int) func(*largeKeyCopier) error {
 			if len(page) != 2 || len(page[1].Elements)%width != 0 {
 				return false, r.source.wrapError(errors.New("malformed reply to " + command))
 			}
+			if err := r.checkFields(page[1].Elements); err != nil {
+				return false, err
+			}
 			for _, e := range page[1].Elements {
 				window = append(window, e.Text)
 				held += len(e.Text) + textBytes

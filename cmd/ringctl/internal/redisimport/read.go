@@ -152,6 +152,7 @@ func (s *Source) read(ctx context.Context, keys []*keyCopy) error {
 	if err != nil {
 		return err
 	}
+	var fields fieldQuestions
 	for i, k := range keys {
 		own := replies[i*commandsPerKey:][:commandsPerKey]
 		results := own[commandsPerKey-1].Elements
@@ -163,9 +164,12 @@ func (s *Source) read(ctx context.Context, keys []*keyCopy) error {
 			return s.wrapError(errors.New("malformed reply to EXEC"))
 		default:
 			k.fill(results[0], results[1].Integer)
+			if s.hasFieldExpiry {
+				fields.add(k, results[0].Elements)
+			}
 		}
 	}
-	return nil
+	return s.refuseExpiringFields(ctx, fields)
 }
 
 // fill sets the key's content and expiry from the replies to its read command and to PTTL.

@@ -29,6 +29,8 @@ type Source struct {
 	databases []int // the databases that have keys
 	total     int64
 	scanned   atomic.Int64
+	// hasFieldExpiry is true if fields of the server's hashes can expire.
+	hasFieldExpiry bool
 }
 
 // Open connects, logs in, and counts the keys. The timeout is an idle timeout for the connection.
@@ -47,6 +49,9 @@ func Open(ctx context.Context, address Address, timeout time.Duration) (*Source,
 	s.replies = resp.NewReader(conn)
 	if err = s.logIn(ctx); err == nil {
 		err = s.findDatabases(ctx)
+	}
+	if err == nil {
+		err = s.findFieldExpiry(ctx)
 	}
 	if err != nil {
 		s.Close()
