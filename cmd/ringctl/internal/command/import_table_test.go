@@ -1,6 +1,7 @@
 package command
 
 import (
+	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -47,11 +48,11 @@ func TestImportOfOrdinaryTables(t *testing.T) {
 	with := func(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(peopleTable) }
 	for name, c := range map[string]struct{ text, flags string }{
 		"clean":      {text: peopleTable},
-		"excel":      {text: "\ufeff" + with("\n", "\r\n", "true", "TRUE")},
+		"excel":      {text: "\ufeff" + with("\nc", "\nc", "\n", "\r\n", "true", "TRUE")},
 		"semicolons": {text: "sep=;\n" + with(",", ";")},
 		"german":     {text: with(",", ";", ".", ",")},
 		"unicode":    {text: asUTF16(with(",", "\t"))},
-		"mac":        {text: with("\n", "\r")},
+		"mac":        {text: with("\nc", "\nc", "\n", "\r")},
 		"gzip":       {text: gzipped(t, peopleTable)},
 		"blanks":     {text: with(",", ", ", "id", " id\u00a0", "true", "true ")},
 		"empty rows": {text: with("e\n", "e,,\n\n,,,,\n \n")},
@@ -71,6 +72,23 @@ func TestImportOfOrdinaryTables(t *testing.T) {
 			mentions(t, s.ok(append(args, "--bucket", name)...), "2 stored, 0 failed")
 			s.holds(name, peopleLines)
 		})
+	}
+}
+
+func TestQuotedCellsKeepTheirBytes(t *testing.T) {
+	s := startReal(t)
+	cells := []string{"Main St 1\r\nFloor 2", "a\rb\nc\r\n\r\nd\r\r\n", "\n", " a\t", "'=a", "a\n'-b", "a\n\ufeffb"}
+	for i, ending := range []string{"\n", "\r\n", "\r"} {
+		text, want := `id,a,"n`+ending+`m",b`+ending, ""
+		for id, cell := range cells {
+			text += fmt.Sprintf(`%d,"%s"," 7 ", "%[2]s"%s%[3]s`, id, cell, ending)
+			quoted, err := json.Marshal(cell)
+			must(err)
+			want += fmt.Sprintf(`{"key":"%d","value":{"id":%[1]d,"a":%s,"n\nm":7,"b":%[2]s}}`+"\n", id, quoted)
+		}
+		bucket := fmt.Sprint("b", i)
+		s.ok(importOf(t, bucket, text, "--key id")...)
+		s.holds(bucket, want)
 	}
 }
 

@@ -26,9 +26,9 @@ With several --key, the key has these columns in that order. Between them stands
 separator of the bucket type, or /, or --key-separator. Only the last column may
 contain it.
 
-A cell in quotes may have delimiters, line breaks, and "" for a quote. With --quoting
-none, each line is a row, and quotes and apostrophes are plain text. If a quoted cell
-seems to swallow rows, the table needs --quoting none or --quoting csv.
+A text in quotes keeps its blanks, delimiters and line breaks, and has "" for a quote.
+With --quoting none, each line is a row, and quotes and apostrophes are plain text. If
+a quoted cell seems to swallow rows, the table needs --quoting none or --quoting csv.
 
 A table without a header needs one, such as --header id,name,zip:text. With --quoting
 backslash, \" is a quote, and \\, \n, \r, \t and \xHH are escapes too. cqlsh's COPY TO
@@ -41,7 +41,7 @@ To choose the type, give --column zip:text, or write zip:text in the header.
            unless you choose this type. A table with semicolons may have 1,5.
            --decimal point reads 1,234.5, and --decimal comma reads 1.234,5
   boolean  true or false, in any letter case
-  text     if you choose this type, blanks inside quotes are kept
+  text     if you choose this type, blanks after a cell are kept without quotes too
   json     any JSON value; a cell that does not look like JSON is a text
 
 export writes a row for each value, and a column for each field of JSON objects,

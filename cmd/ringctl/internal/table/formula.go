@@ -38,3 +38,17 @@ func unescapeFormula(cell string) string {
 	}
 	return guarded.ReplaceAllString(cell, "$1$2")
 }
+
+// removeGuards removes the apostrophes that an export has put into the cells. The second argument is
+// true if the table has the column $key. Any other table is no export, so its quoted cells stay as they are.
+func (r *Row) removeGuards(o Options, hasKeyColumn bool) {
+	if o.plain() || o.escapeLayers() > 0 {
+		return
+	}
+	for i, cell := range r.cells {
+		if hasKeyColumn || !r.isQuoted(i) {
+			r.cells[i] = unescapeFormula(cell)
+		}
+		r.wasGuarded = r.wasGuarded || len(r.cells[i]) < len(cell)
+	}
+}

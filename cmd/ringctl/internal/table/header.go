@@ -30,9 +30,14 @@ func (h header) String() string {
 // isRepeatedBy reports whether row has the header's names instead of data.
 func (h header) isRepeatedBy(row Row) bool {
 	if h.line > 0 {
-		return slices.Equal(row.cells, h.cells)
+		return slices.EqualFunc(row.cells, h.cells, func(cell, heading string) bool { return withLineFeeds(cell) == heading })
 	}
 	return slices.EqualFunc(row.cells, h.cells, func(cell, heading string) bool { return cell == parseColumn(heading).name })
+}
+
+// withLineFeeds returns a cell with each line break as a line feed, as the cells of a header have them.
+func withLineFeeds(cell string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(cell, "\r\n", "\n"), "\r", "\n")
 }
 
 // IsExported reports whether head looks like the start of a table produced by "ringctl export".
@@ -68,6 +73,7 @@ func findHeader(f *lineReader, o Options) (header, error) {
 			if row.Line != 1 {
 				continue // the line is empty
 			}
+			row.removeGuards(o, slices.Contains(row.cells, keyColumn))
 			cells := row.cells
 			widths[d] = filled(cells)
 			if widths[d] > filled(widest.cells) {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
@@ -26,9 +27,26 @@ type lineReader struct {
 	escapeLayers int
 	// line is the current line, which ends with a line feed. Unread is the part that Read has not returned yet.
 	line, unread []byte
-	number       int64
-	row          rawRowStats
+	// ending is the line break that the current line has in the input.
+	ending lineEnding
+	number int64
+	row    rawRowStats
+	// endings has the line break of each line of the row. quotedCells has the indexes of its cells that
+	// have quotes, in order.
+	endings     []lineEnding
+	quotedCells []int
 }
+
+// lineEnding is a kind of line break.
+type lineEnding uint8
+
+const (
+	endsWithLF lineEnding = iota
+	endsWithCRLF
+	endsWithCR
+)
+
+var lineEndings = [...]string{endsWithLF: "\n", endsWithCRLF: "\r\n", endsWithCR: "\r"}
 
 // rawRowStats describes the raw input lines that make up one CSV row.
 type rawRowStats struct {
@@ -98,13 +116,16 @@ func (lr *lineReader) nextLine() error {
 
 // readLine reads up to the next line break, or until the line is longer than rowBytesMax.
 func (lr *lineReader) readLine() error {
+	lr.ending = endsWithLF
 	for lr.line = lr.line[:0]; len(lr.line) <= rowBytesMax; {
 		c, err := lr.from.ReadByte()
 		if err != nil || c == '\n' {
 			return err
 		}
 		if c == '\r' {
+			lr.ending = endsWithCRLF
 			if c, err = lr.from.ReadByte(); err == nil && c != '\n' {
+				lr.ending = endsWithCR
 				err = lr.from.UnreadByte()
 			}
 			return err
@@ -119,15 +140,21 @@ func (lr *lineReader) addToRow() error {
 	row := &lr.row
 	if cells := bytes.Count(lr.line, []byte{lr.delimiter}) + 1; !row.quoted {
 		*row = rawRowStats{line: lr.number, firstCells: cells}
+		lr.endings = lr.endings[:0]
+		lr.quotedCells = lr.quotedCells[:0]
 	} else if len(lr.line) > len("\n") {
 		row.laterCellsMin = min(cmp.Or(row.laterCellsMin, cells), cells)
 		row.laterCellsMax = max(row.laterCellsMax, cells)
 	}
 	row.lastLine = lr.number
+	lr.endings = append(lr.endings, lr.ending)
 	for _, c := range lr.line {
 		if c == '"' && !lr.plain {
 			row.quoted = !row.quoted
 			row.quotes++
+			if n := len(lr.quotedCells); n == 0 || lr.quotedCells[n-1] != row.delimiters {
+				lr.quotedCells = append(lr.quotedCells, row.delimiters)
+			}
 		} else if c == lr.delimiter && !row.quoted {
 			row.delimiters++
 		}
@@ -141,4 +168,25 @@ func (lr *lineReader) addToRow() error {
 		return errorAt(row.line, "the row has more than %d cells, the limit of an import", cellsMax)
 	}
 	return nil
+}
+
+// restoreEndings gives the cells of the current row the line breaks that they have in the input.
+// encoding/csv turns each into a line feed.
+func (lr *lineReader) restoreEndings(cells []string) {
+	endings := lr.endings
+	for i, cell := range cells {
+		if !strings.Contains(cell, "\n") {
+			continue
+		}
+		var restored strings.Builder
+		for line := range strings.Lines(cell) {
+			text, hasEnding := strings.CutSuffix(line, "\n")
+			restored.WriteString(text)
+			if hasEnding {
+				restored.WriteString(lineEndings[endings[0]])
+				endings = endings[1:]
+			}
+		}
+		cells[i] = restored.String()
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/csv"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -42,15 +43,14 @@ func (r *rowReader) next() (Row, error) {
 		return Row{}, err
 	}
 	row := Row{Line: r.input.row.line, cells: cells, written: r.input.row, hasBareQuotes: err != nil}
-	for i, cell := range cells {
-		if r.input.escapeLayers > 0 {
-			for range r.input.escapeLayers {
-				cells[i] = unescape(cells[i])
-			}
-			continue
+	if !row.hasBareQuotes {
+		r.input.restoreEndings(cells)
+		row.quotedCells = slices.Clone(r.input.quotedCells)
+	}
+	for range r.input.escapeLayers {
+		for i, cell := range cells {
+			cells[i] = unescape(cell)
 		}
-		cells[i] = unescapeFormula(cell)
-		row.wasGuarded = row.wasGuarded || len(cells[i]) < len(cell)
 	}
 	return row, nil
 }

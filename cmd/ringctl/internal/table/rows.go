@@ -18,10 +18,27 @@ type Row struct {
 	cells []string
 	// written describes the row's raw input lines. It is zero with --quoting none.
 	written rawRowStats
-	// wasGuarded means that unescapeFormula has changed a cell.
+	// quotedCells has the indexes of the cells that are in quotes, in order.
+	quotedCells []int
+	// wasGuarded means that removeGuards has changed a cell.
 	wasGuarded bool
 	// hasBareQuotes means that a cell which is not quoted has a quote.
 	hasBareQuotes bool
+}
+
+// isQuoted reports whether the cell with the index i is in quotes.
+func (r *Row) isQuoted(i int) bool {
+	_, found := slices.BinarySearch(r.quotedCells, i)
+	return found
+}
+
+// content returns what a row has in the column with the index i. A text in quotes keeps its blanks.
+func (t *Table) content(row Row, i int) string {
+	c := &t.columns[i]
+	if c.kind == kindText && row.isQuoted(i) {
+		return row.cells[i]
+	}
+	return c.content(row.cells[i])
 }
 
 // Rows yields the rows, except for empty ones and repetitions of the header. After an error there are no more.
@@ -36,9 +53,11 @@ func (t *Table) Rows() iter.Seq2[Row, error] {
 		for err == nil && f.number < t.header.line-1 {
 			err = f.nextLine()
 		}
+		hasKeyColumn := slices.Contains(t.header.cells, keyColumn)
 		for r := newRowReader(f); err == nil; {
 			var row Row
 			row, err = r.next()
+			row.removeGuards(t.options, hasKeyColumn)
 			hasData := filled(row.cells) > 0 && !t.header.isRepeatedBy(row)
 			if hasData && !yield(row, nil) {
 				return
@@ -82,7 +101,7 @@ func (t *Table) key(row Row) (string, error) {
 		case !c.chosen && rounded.MatchString(part):
 			return "", fmt.Errorf("%.40s looks like an id that a spreadsheet has rounded: save all its digits, or give --column %s:text", part, c.name)
 		}
-		parts[n] = c.content(row.cells[i])
+		parts[n] = t.content(row, i)
 	}
 	return lines.JoinKey(t.options.Keys, parts, t.options.KeySeparator)
 }
@@ -102,7 +121,7 @@ func (t *Table) Line(row Row) ([]byte, error) {
 	}
 	for i := range t.columns {
 		c := &t.columns[i]
-		cell := c.content(row.cells[i])
+		cell := t.content(row, i)
 		// --key overrides the $key column of an exported table.
 		isReplacedKey := key != "" && c.ofLine && strings.HasPrefix(c.name, keyColumn)
 		if cell == "" || isReplacedKey {
