@@ -3,9 +3,11 @@ package command
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -36,6 +38,41 @@ func TestExportOfTable(t *testing.T) {
 		t.Errorf("an empty bucket gives %q", got)
 	}
 	s.fails(exit.Usage, "give jsonl, csv or tsv", "export", "--bucket", "b", "--format", "xlsx")
+}
+
+// savedBySpreadsheet returns a table without quoted cells as Excel saves it: with at most 11 digits in a number.
+func savedBySpreadsheet(table string) string {
+	return regexp.MustCompile(`[^,\n]+`).ReplaceAllStringFunc(table, func(cell string) string {
+		switch number, err := strconv.ParseFloat(cell, 64); {
+		case err != nil:
+			return cell
+		case math.Abs(number) >= 1e11:
+			return strconv.FormatFloat(number, 'E', 5, 64)
+		default:
+			return strconv.FormatFloat(number, 'f', -1, 64)
+		}
+	})
+}
+
+func TestExportSurvivesASpreadsheet(t *testing.T) {
+	s := startReal(t)
+	var want string
+	for _, text := range []string{"1234567890123456789", "-123456789012", "12345678901", "007", "-01", "1.10", "1E+15", "12e3", "'007", "''5", "'-5"} {
+		want += fmt.Sprintf(`{"key":%q,"value":{"text":%[1]q,"007":123456789012,"low":-1234567890123456789,"n":-2.5}}`+"\n", text)
+	}
+	s.ok(importOf(t, "b.jsonl", want, "")...)
+	table := s.ok("export", "--bucket", "b", "--format", "csv")
+	mentions(t, table, "\n12345678901,12345678901,'123456789012,'-1234567890123456789,-2.5\n")
+	s.ok(importOf(t, "c.csv", savedBySpreadsheet(table), "")...)
+	s.holds("c", want)
+	s.ok(importOf(t, "edited.csv", strings.Replace(table, "$key", "$KEY ", 1), "")...)
+	s.holds("edited", want)
+	_, _, errOut := s.run(importOf(t, "summed.csv", "$key,n\na,1\nTotal,1\n", "")...)
+	mentions(t, errOut, "line 3 looks like a row of totals")
+
+	s.fails(exit.Failed, "a spreadsheet has rounded", importOf(t, "d.csv", "$key,v\n1.23456789012346E+018,a\n", "")...)
+	s.ok(importOf(t, "d.csv", "id,decade\na,'90\n", "--key id")...)
+	s.holds("d", `{"key":"a","value":{"id":"a","decade":"'90"}}`)
 }
 
 // awkwardLines returns lines whose keys, names and values have the characters that mean something in a table.

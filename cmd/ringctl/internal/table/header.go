@@ -48,6 +48,9 @@ func IsExported(head []byte) bool {
 // isExported reports whether h looks like the header of a table produced by "ringctl export".
 func (h header) isExported() bool { return h.cells[0] == keyColumn }
 
+// isKeyColumn reports whether a heading names the column $key.
+func isKeyColumn(heading string) bool { return strings.EqualFold(trim(heading), keyColumn) }
+
 // findHeader returns the first row that contains the name of the first key column. It picks the
 // delimiter that splits this row into the most cells.
 func findHeader(f *lineReader, o Options) (header, error) {
@@ -73,7 +76,7 @@ func findHeader(f *lineReader, o Options) (header, error) {
 			if row.Line != 1 {
 				continue // the line is empty
 			}
-			row.removeGuards(o, slices.Contains(row.cells, keyColumn))
+			row.removeGuards(o, slices.ContainsFunc(row.cells, isKeyColumn))
 			cells := row.cells
 			widths[d] = filled(cells)
 			if widths[d] > filled(widest.cells) {

@@ -22,7 +22,7 @@ var (
 	padded = regexp.MustCompile(`^(?:\+|(-))?0*(\d)`)
 	// rounded matches a long number that a spreadsheet has rounded to scientific notation, such as
 	// 1.23E+15.
-	rounded = regexp.MustCompile(`^\d([.,]\d+)?E\+\d\d$`)
+	rounded = regexp.MustCompile(`^\d([.,]\d+)?E\+\d{2,3}$`)
 )
 
 // numberFormat is a way to write numbers.

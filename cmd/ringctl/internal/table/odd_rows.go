@@ -40,6 +40,9 @@ func (s *suspiciousRows) add(row Row) {
 // noteOddRows adds a warning for each kind of suspicious row found, such as a row of totals.
 func (t *Table) noteOddRows() {
 	o := &t.odd
+	if o.last.Line > 0 && total.MatchString(trim(o.last.cells[0])) {
+		t.notef("line %d looks like a row of totals, but counts as a row like the others", o.last.Line)
+	}
 	if t.header.isExported() {
 		return
 	}
@@ -51,9 +54,6 @@ func (t *Table) noteOddRows() {
 	if o.cellsMax > max(o.cellsMin, len(t.header.cells)) {
 		t.notef("line %d has more cells than the header and other rows: if a %q in it belongs to a cell, the cells after it are in the wrong columns",
 			o.widest, t.header.delimiter)
-	}
-	if o.last.Line > 0 && total.MatchString(trim(o.last.cells[0])) {
-		t.notef("line %d looks like a row of totals, but counts as a row like the others", o.last.Line)
 	}
 }
 

@@ -22,6 +22,8 @@ type Row struct {
 	quotedCells []int
 	// wasGuarded means that removeGuards has changed a cell.
 	wasGuarded bool
+	// hasRoundedKey means that the cell of the column $key looks like a rounded number, and has no guard.
+	hasRoundedKey bool
 	// hasBareQuotes means that a cell which is not quoted has a quote.
 	hasBareQuotes bool
 }
@@ -53,11 +55,12 @@ func (t *Table) Rows() iter.Seq2[Row, error] {
 		for err == nil && f.number < t.header.line-1 {
 			err = f.nextLine()
 		}
-		hasKeyColumn := slices.Contains(t.header.cells, keyColumn)
+		keyAt := slices.IndexFunc(t.header.cells, isKeyColumn)
 		for r := newRowReader(f); err == nil; {
 			var row Row
 			row, err = r.next()
-			row.removeGuards(t.options, hasKeyColumn)
+			row.hasRoundedKey = keyAt >= 0 && keyAt < len(row.cells) && rounded.MatchString(row.cells[keyAt])
+			row.removeGuards(t.options, keyAt >= 0)
 			hasData := filled(row.cells) > 0 && !t.header.isRepeatedBy(row)
 			if hasData && !yield(row, nil) {
 				return
@@ -90,6 +93,9 @@ func (t *Table) check(row Row) error {
 // the special column $key.
 func (t *Table) key(row Row) (string, error) {
 	if len(t.keys) == 0 {
+		if row.hasRoundedKey {
+			return "", errors.New("$key looks like an id that a spreadsheet has rounded: write a ' and all its digits")
+		}
 		return "", nil
 	}
 	parts := make([]string, len(t.keys))

@@ -21,7 +21,7 @@ func Write(ctx context.Context, w io.Writer, open Opener, delimiter byte) (withS
 	var row []string
 	places := make(map[*exportColumn]int)
 	for i, c := range l.ordered() {
-		row = append(row, c.heading())
+		row = append(row, guard(c.heading(), true, i == 0))
 		places[c] = i
 	}
 	out := bufio.NewWriter(w)
@@ -31,7 +31,8 @@ func Write(ctx context.Context, w io.Writer, open Opener, delimiter byte) (withS
 	withSiblings, err = eachValue(ctx, open, func(e lines.Entry) error {
 		clear(row)
 		for _, cell := range l.cells(e) {
-			row[places[cell.column]] = cell.column.encode(cell.value)
+			i := places[cell.column]
+			row[i] = guard(cell.column.encode(cell.value), cell.value[0] == '"', i == 0)
 		}
 		return writeRow(out, row, delimiter)
 	})
@@ -74,16 +75,11 @@ func eachValue(ctx context.Context, open Opener, take func(lines.Entry) error) (
 	return 0, ctx.Err()
 }
 
-// writeRow escapes, quotes and writes cells. Unlike csv.Writer, it quotes a cell that contains any
+// writeRow quotes and writes cells. Unlike csv.Writer, it quotes a cell that contains any
 // common delimiter, because a spreadsheet may split on several delimiters at once.
 func writeRow(out *bufio.Writer, cells []string, delimiter byte) error {
 	row := out.AvailableBuffer()
-	for i, cell := range cells {
-		// A negative number needs no escaping, except in the first cell: a spreadsheet that reads the whole
-		// row as one cell could take it for a formula.
-		if i == 0 || !isNumber(cell) {
-			cell = escapeFormula(cell)
-		}
+	for _, cell := range cells {
 		if strings.ContainsAny(cell, "\",;|\t\n") || cell != trim(cell) {
 			cell = `"` + strings.ReplaceAll(cell, `"`, `""`) + `"`
 		}
