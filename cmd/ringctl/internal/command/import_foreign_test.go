@@ -54,3 +54,46 @@ func TestImportOfOtherStoresExports(t *testing.T) {
 	}
 	s.holds("b", "")
 }
+
+func TestImportOfDynamoDBScansAndBatches(t *testing.T) {
+	const (
+		flags = "--key id --unwrap dynamodb"
+		a     = `{"id": {"S": "a"}, "Items": {"L": [{"S": "\"Items\": ["}]}}`
+		b     = `{"Responses": {"SS": ["x"]}, "id": {"S": "b"}}`
+		puts  = `[{"PutRequest": {"Item": A}}, {"PutRequest": {"Item": B}}]`
+		want  = `{"key":"a","value":{"id":"a","Items":["\"Items\": ["]}}` + "\n" + `{"key":"b","value":{"Responses":["x"],"id":"b"}}`
+	)
+	withItems := strings.NewReplacer(" A", " "+a, " B", " "+b).Replace
+	s := startReal(t)
+	for name, text := range map[string]string{
+		"scan":         "{\r\n \"Items\": [\r\n A,\r\n B\r\n ],\r\n \"Count\": 2,\r\n \"ConsumedCapacity\": null\r\n}\r\n",
+		"pages":        `{"Count":1,"LastEvaluatedKey":{"id":{"S":"a"}},"Items":[ A]}` + "\n" + `{"Items":[]}` + "\n" + `{"Items":[ B],"Count":1}`,
+		"page list":    `[{"Items":[ A],"NextToken":"x"},{"Items":[ B],"NextToken":null}]`,
+		"partial":      `{"Items":[ A, B],"NextToken":"x"}`,
+		"batch get":    `{"Responses": {"parts": [ A, B]}, "UnprocessedKeys": { }, "ConsumedCapacity": [{"TableName": "parts"}]}`,
+		"batch write":  `{"parts": ` + puts + `}`,
+		"cli input":    `{"RequestItems": {"parts": ` + puts + `}, "ReturnConsumedCapacity": "NONE"}`,
+		"requests":     puts,
+		"single items": " A\n B\n",
+	} {
+		args := importOf(t, name, withItems(text), flags)
+		code, _, errOut := s.run(args...)
+		if code != exit.OK || strings.Contains(errOut, "has more items") != (name == "partial") {
+			t.Errorf("%s: exit code %d\n%s", name, code, errOut)
+		}
+		s.holds(name, want)
+		s.in, args[1] = strings.NewReader(withItems(text)), "-"
+		mentions(t, s.ok(append(args, "--bucket", name)...), "2 stored, 0 failed")
+	}
+	for _, c := range []struct{ text, flags, says string }{
+		{`{"Items": [ A]}`, "--key id", "give --unwrap dynamodb"},
+		{`{"Items": [ A, B]`, flags, "is the file cut off?"},
+		{`{"Items": [ B]} A`, flags, "import it by itself"},
+		{`{"parts": ` + puts + `, "tools": ` + puts + `}`, flags, `the lists "parts" and "tools"`},
+		{`{"parts": [{"DeleteRequest": {"Key": {"id": {"S": "a"}}}}]}`, flags, "b:1, item 1: is a DeleteRequest"},
+		{`{"Items": [], "Count": 0}`, flags, "nothing was stored"},
+	} {
+		s.fails(exit.Failed, c.says, importOf(t, "b", withItems(c.text), c.flags)...)
+	}
+	s.holds("b", "")
+}

@@ -72,6 +72,9 @@ func (t *textSource) itemOf(number int64, name, kind string, object []byte, long
 	default:
 		item.Entry, item.Err = t.parseObject(object)
 	}
+	if item.Err != nil && t.options.Unwrap == "" && itemList.Match(object) {
+		item.Err = fmt.Errorf("%w; if this is a scan or batch of DynamoDB, give --unwrap dynamodb and --key", item.Err)
+	}
 	return item
 }
 

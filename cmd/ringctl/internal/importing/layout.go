@@ -17,6 +17,8 @@ const (
 	// freeFormObjects is every other layout: objects in an array, objects that take several lines,
 	// or several objects on one line.
 	freeFormObjects
+	// dynamoDBLists is the layout of DynamoDB's scans and batch files.
+	dynamoDBLists
 	noObjects
 )
 

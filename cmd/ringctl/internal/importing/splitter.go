@@ -30,6 +30,11 @@ func (s *jsonSplitter) next() (object []byte, long bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
+	return s.finish(c)
+}
+
+// finish reads the rest of the value whose first byte is c. Its results are those of next.
+func (s *jsonSplitter) finish(c byte) (object []byte, long bool, err error) {
 	depth := 0
 	quoted := false
 	escaped := false

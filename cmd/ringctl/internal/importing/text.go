@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
 	"github.com/ringd/ringd/cmd/ringctl/internal/spool"
 	"github.com/ringd/ringd/cmd/ringctl/internal/table"
 	"github.com/ringd/ringd/internal/base/textfile"
@@ -27,6 +28,8 @@ type textSource struct {
 	once bool
 	// dialect holds a lines.Dialect once an object with typed values has been read without --unwrap.
 	dialect atomic.Value
+	// isPartial is true once a scan or batch has ended, and has said that DynamoDB has further items.
+	isPartial atomic.Bool
 
 	// The remaining fields are set by textSource.examine.
 	layout jsonLayout
@@ -118,6 +121,11 @@ func (t *textSource) examine(ctx context.Context) (checked bool, err error) {
 	if t.options.OnlyForTables() {
 		return false, fmt.Errorf("%s is JSON, but --column, --quoting, --decimal and --encoding are for tables", t.name)
 	}
+	if t.options.Unwrap == lines.DynamoDB {
+		if head, _ := b.Peek(itemListWithin); itemList.Match(head) { // the next read returns the error again
+			t.layout = dynamoDBLists
+		}
+	}
 	return false, nil
 }
 
@@ -133,6 +141,8 @@ func (t *textSource) items(skip func(int64) bool) iter.Seq2[Item, error] {
 			yield(Item{}, fmt.Errorf("%s: %w", t.name, err))
 		case t.layout == objectPerLine:
 			t.readLines(b, skip, yield)
+		case t.layout == dynamoDBLists:
+			t.readItemLists(b, skip, yield)
 		default:
 			t.readObjects(b, skip, yield)
 		}
@@ -144,6 +154,9 @@ func (t *textSource) notes() []string {
 		return []string{
 			fmt.Sprintf("%s has values that are wrapped in their types, which indexes can't use: give --unwrap %s and --key to store plain ones, and --overwrite to replace what is stored", t.name, d),
 		}
+	}
+	if t.isPartial.Load() {
+		return []string{t.name + " ends with a NextToken, LastEvaluatedKey or UnprocessedKeys: DynamoDB has more items than this file"}
 	}
 	if t.table == nil {
 		return nil

@@ -60,7 +60,8 @@ the field that has the key, and --key user.id a field of a nested object. With
 
 DynamoDB's export and mongoexport wrap values in their types, as in {"N":"7"} or
 {"$oid":"..."}. --unwrap dynamodb and --unwrap mongodb store plain values instead,
-which indexes can use.`
+which indexes can use. --unwrap dynamodb also reads the output of "aws dynamodb" scan,
+query and batch-get-item, and the input of batch-write-item.`
 
 // Entry is one line: a key and its values.
 type Entry struct {

@@ -1,15 +1,21 @@
 package lines
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 )
 
-// unwrapDynamoDBItem converts a line of DynamoDB's export, {"Item":{...}}, or an item by itself.
+// unwrapDynamoDBItem converts a line of DynamoDB's export, {"Item":{...}}, a request of a batch,
+// or an item by itself.
 func unwrapDynamoDBItem(raw []byte, depth int) ([]byte, error) {
 	switch name, item := onlyField(raw); {
 	case name == "Item" && item[0] == '{':
 		return unwrapEach(item, depth, unwrapDynamoDB)
+	case name == "PutRequest" && bytes.HasPrefix(item, []byte(`{"Item":`)):
+		return unwrapDynamoDBItem(item, depth)
+	case name == "DeleteRequest":
+		return nil, errors.New("is a DeleteRequest, but an import deletes nothing: remove it from the file")
 	case isIncremental(raw):
 		return nil, errors.New("the line is from an incremental export, which has changes instead of items: make a full export")
 	}
