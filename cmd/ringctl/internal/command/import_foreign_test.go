@@ -97,3 +97,40 @@ func TestImportOfDynamoDBScansAndBatches(t *testing.T) {
 	}
 	s.holds("b", "")
 }
+
+func TestNumericSortKeysKeepTheirOrder(t *testing.T) {
+	const (
+		key     = "--key doc --key v "
+		cqlsh   = key + "--header doc,v --quoting backslash"
+		dynamo  = `{"Item":{"doc":{"N":"7"},"v":{"N":"%s"}}}` + "\n"
+		numbers = "12 -0.5 9 1e+06 -3"
+		ordered = "7/n9986~ 7/n99894~ 7/p0019. 7/p00212. 7/p0071000000."
+	)
+	s := startReal(t)
+	for i, c := range []struct{ row, cells, flags, keys, says string }{
+		{dynamo, numbers, key + "--unwrap dynamodb", ordered, `"p00212."`},
+		{dynamo, numbers, key, ordered, `"p00212."`},
+		{dynamo, "9 12", key + "--unwrap dynamodb --sort-keys plain", "7/12 7/9", ""},
+		{`{"doc":{"N":"7"},"v":{"S":"%s"}}`, "9 12", key + "--unwrap dynamodb", "7/12 7/9", ""},
+		{`{"Item":{"doc":{"N":"7"},"v":{"B":"%s"}}}`, "AA==", key + "--unwrap dynamodb", "", "v: is binary"},
+		{`{"doc":7,"v":%s}`, numbers, key + "--sort-keys ordered", ordered, ""},
+		{"7,%s\n", numbers, cqlsh, ordered, `"p00212."`},
+		{"7,%s\n", "9 12", cqlsh + " --column v:text", "7/12 7/9", ""},
+		{"7,%s\n", "9 1234567890123456", cqlsh, "", "give --column v:number or --column v:text"},
+		{"7,%s\n", "9 1234567890123456", cqlsh + " --column v:number", "7/p0019. 7/p0161234567890123456.", ""},
+		{"7,%s\n", "9 12", key + "--header doc,v", "7/12 7/9", "--sort-keys ordered keeps"},
+		{"7;%s\n", "9 1,5", key + "--header doc,v:number --sort-keys ordered", "7/p00115. 7/p0019.", ""},
+	} {
+		var text string
+		for cell := range strings.FieldsSeq(c.cells) {
+			text += fmt.Sprintf(c.row, cell)
+		}
+		bucket := fmt.Sprint("b", i)
+		code, _, errOut := s.run(importOf(t, bucket, text, c.flags)...)
+		got := strings.Join(strings.Fields(s.ok("keys", bucket, "--sorted")), " ")
+		if got != c.keys || (code == exit.OK) != (c.keys != "") || !strings.Contains(errOut, c.says) {
+			t.Errorf("%q: exit code %d, and the keys are %s\n%s", c, code, got, errOut)
+		}
+	}
+	s.fails(exit.Usage, "ordered or plain", importOf(t, "b", "", key+"--sort-keys yes")...)
+}

@@ -82,16 +82,16 @@ func (t *textSource) parseObject(object []byte) (e lines.Entry, err error) {
 	o := &t.options
 	switch {
 	case o.Unwrap != "":
-		return o.Unwrap.ParseRow(object, o.Keys, o.KeySeparator, true)
+		return o.Unwrap.ParseRow(object, o.KeyForm(o.Unwrap), true)
 	case len(o.Keys) == 0:
 		if e, err = lines.Parse(object); err != nil {
 			t.detectDialect(object)
 		}
 		return e, err
 	}
-	e, err = lines.ParseRow(object, o.Keys, o.KeySeparator)
+	e, err = lines.ParseRow(object, o.KeyForm(""))
 	if d := t.detectDialect(object); err != nil && d != "" { // the key may be wrapped
-		return d.ParseRow(object, o.Keys, o.KeySeparator, false)
+		return d.ParseRow(object, o.KeyForm(d), false)
 	}
 	return e, err
 }

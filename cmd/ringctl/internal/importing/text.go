@@ -3,6 +3,7 @@ package importing
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -149,17 +150,20 @@ func (t *textSource) items(skip func(int64) bool) iter.Seq2[Item, error] {
 	}
 }
 
-func (t *textSource) notes() []string {
-	if d := t.dialect.Load(); d != nil {
-		return []string{
-			fmt.Sprintf("%s has values that are wrapped in their types, which indexes can't use: give --unwrap %s and --key to store plain ones, and --overwrite to replace what is stored", t.name, d),
-		}
+func (t *textSource) notes() (notes []string) {
+	detected, _ := t.dialect.Load().(lines.Dialect)
+	if detected != "" {
+		notes = append(notes,
+			fmt.Sprintf("%s has values that are wrapped in their types, which indexes can't use: give --unwrap %s and --key to store plain ones, and --overwrite to replace what is stored", t.name, detected))
 	}
 	if t.isPartial.Load() {
-		return []string{t.name + " ends with a NextToken, LastEvaluatedKey or UnprocessedKeys: DynamoDB has more items than this file"}
+		notes = append(notes, t.name+" ends with a NextToken, LastEvaluatedKey or UnprocessedKeys: DynamoDB has more items than this file")
 	}
-	if t.table == nil {
-		return nil
+	if t.table != nil {
+		notes = append(notes, t.table.Notes()...)
 	}
-	return t.table.Notes()
+	if t.options.KeyForm(cmp.Or(t.options.Unwrap, detected)).IsOrdered {
+		notes = append(notes, `after the first part of a key, a number such as 12 is written as "p00212.": see "ringctl help format"`)
+	}
+	return notes
 }

@@ -58,6 +58,14 @@ With --key, import takes any JSON objects, and stores each one whole. --key id n
 the field that has the key, and --key user.id a field of a nested object. With
 --key customer --key order, the key has both, as in ann/17.
 
+With --sort-keys ordered, the default for DynamoDB and cqlsh, a number after the first
+part of a key is written so that the keys sort by it. It has three digits that count
+the digits before its point, and then its digits, without the point and without zeros
+at the end of a fraction. Before these stands p, and after them a point. A number below
+0 has n and ~ instead, and 9 minus each digit.
+
+  9 is p0019.    12 is p00212.    0.05 is p001005.    -12 is n99787~
+
 DynamoDB's export and mongoexport wrap values in their types, as in {"N":"7"} or
 {"$oid":"..."}. --unwrap dynamodb and --unwrap mongodb store plain values instead,
 which indexes can use. --unwrap dynamodb also reads the output of "aws dynamodb" scan,

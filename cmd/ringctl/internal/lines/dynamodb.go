@@ -44,3 +44,20 @@ func unwrapDynamoDB(raw []byte, depth int) ([]byte, error) {
 	}
 	return nil, fmt.Errorf(`%.60s is not a value of DynamoDB, such as {"S":"text"}`, raw)
 }
+
+// refuseBinary returns an error if one of the named sort keys of an item is binary. A key would have
+// it in base64, which sorts in another order.
+func refuseBinary(row []byte, sortKeys []string) error {
+	if !bytes.Contains(row, []byte(`"B"`)) {
+		return nil
+	}
+	fields, _ := object(row) // Unwrap has checked the row
+	for _, name := range sortKeys {
+		for _, wrapper := range []string{"", "Item.", "PutRequest.Item."} {
+			if _, err := lookUp(fields, wrapper+name+".B"); err == nil {
+				return &Error{name, "is binary, and base64 does not keep its order: give --sort-keys plain if the order does not matter"}
+			}
+		}
+	}
+	return nil
+}

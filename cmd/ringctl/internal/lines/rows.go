@@ -13,10 +13,18 @@ import (
 
 var errRowNotUTF8 = &Error{Message: "the object is not UTF-8: save the file as UTF-8"}
 
-// ParseRow turns an arbitrary JSON object into an entry. The whole object is the value, and the key
-// is built from keyFields. A name such as "user.id" refers to a nested field. Errors have type
-// [*Error].
-func ParseRow(row []byte, keyFields []string, separator string) (Entry, error) {
+// KeyForm says how the key of a row is formed.
+type KeyForm struct {
+	// Fields names the parts of the key. A name such as "user.id" refers to a nested field.
+	Fields    []string
+	Separator string
+	// IsOrdered is true if each number after the first part is written as by [OrderedNumber].
+	IsOrdered bool
+}
+
+// ParseRow turns an arbitrary JSON object into an entry, whose value is the whole object. Errors have
+// type [*Error].
+func ParseRow(row []byte, form KeyForm) (Entry, error) {
 	if !utf8.Valid(row) {
 		return Entry{}, errRowNotUTF8
 	}
@@ -24,14 +32,14 @@ func ParseRow(row []byte, keyFields []string, separator string) (Entry, error) {
 	if err != nil {
 		return Entry{}, err
 	}
-	parts := make([]string, len(keyFields))
-	for i, name := range keyFields {
-		parts[i], err = keyPart(fields, name)
+	parts := make([]string, len(form.Fields))
+	for i, name := range form.Fields {
+		parts[i], err = keyPart(fields, name, form.IsOrdered && i > 0)
 		if err != nil {
 			return Entry{}, &Error{name, err.Error()}
 		}
 	}
-	key, err := JoinKey(keyFields, parts, separator)
+	key, err := JoinKey(form.Fields, parts, form.Separator)
 	if err != nil {
 		return Entry{}, err
 	}
@@ -40,12 +48,17 @@ func ParseRow(row []byte, keyFields []string, separator string) (Entry, error) {
 
 // ParseRow is like the function [ParseRow], for a row in the dialect d. The key comes from the
 // unwrapped row, and so does the value if unwraps is set.
-func (d Dialect) ParseRow(row []byte, keyFields []string, separator string, unwraps bool) (Entry, error) {
+func (d Dialect) ParseRow(row []byte, form KeyForm, unwraps bool) (Entry, error) {
 	plain, err := d.Unwrap(row)
 	if err != nil {
 		return Entry{}, err
 	}
-	e, err := ParseRow(plain, keyFields, separator)
+	if d == DynamoDB && form.IsOrdered {
+		if err := refuseBinary(row, form.Fields[1:]); err != nil {
+			return Entry{}, err
+		}
+	}
+	e, err := ParseRow(plain, form)
 	if err == nil && !unwraps {
 		e.Values[0].Data = jsonscan.Compact(row)
 	}
@@ -53,7 +66,7 @@ func (d Dialect) ParseRow(row []byte, keyFields []string, separator string, unwr
 }
 
 // keyPart returns the value of the named field as text, for use in a key.
-func keyPart(fields map[string]json.RawMessage, name string) (string, error) {
+func keyPart(fields map[string]json.RawMessage, name string, isOrdered bool) (string, error) {
 	raw, err := lookUp(fields, name)
 	switch {
 	case err != nil:
@@ -61,6 +74,8 @@ func keyPart(fields map[string]json.RawMessage, name string) (string, error) {
 	case string(raw) == `""`, raw[0] != '"' && !isNumber(raw):
 		return "", fmt.Errorf("is %.40s: a key is a whole number, or a string of at least 1 byte",
 			jsonscan.Compact(raw))
+	case isOrdered && isNumber(raw):
+		return OrderedNumber(string(raw))
 	}
 	part, err := bytesOf("key", raw)
 	return string(part), err

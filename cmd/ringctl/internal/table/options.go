@@ -20,6 +20,8 @@ type Options struct {
 	// Keys names the columns of which a key is made. If there are several, KeySeparator joins them.
 	Keys         []string `json:"keys,omitempty"`
 	KeySeparator string   `json:"key_separator,omitempty"`
+	// SortKeys is "ordered" or "plain": how a number after the first part of a key is written.
+	SortKeys string `json:"sort_keys,omitempty"`
 	// Columns has elements of the form NAME or NAME:TYPE.
 	Columns []string `json:"columns,omitempty"`
 	// Header has the headings of a table that lacks them, with commas between them.
@@ -49,6 +51,9 @@ func (o Options) Validate() error {
 	}
 	if o.KeySeparator != "" && (len(o.Keys) < 2 || !utf8.ValidString(o.KeySeparator)) {
 		return errors.New("--key-separator must be UTF-8, and applies only to a key of several parts: give --key at least twice")
+	}
+	if o.SortKeys != "" && (len(o.Keys) < 2 || o.SortKeys != sortKeysOrdered && o.SortKeys != sortKeysPlain) {
+		return errors.New("--sort-keys must be ordered or plain, and applies only to a key of several parts: give --key at least twice")
 	}
 	if o.Quoting != "" && o.Quoting != "csv" && !o.plain() && o.escapeLayers() == 0 {
 		return fmt.Errorf("--quoting %q is not valid: give csv, none, backslash or backslash-twice", o.Quoting)

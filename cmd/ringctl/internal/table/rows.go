@@ -108,6 +108,15 @@ func (t *Table) key(row Row) (string, error) {
 			return "", fmt.Errorf("%.40s looks like an id that a spreadsheet has rounded: save all its digits, or give --column %s:text", part, c.name)
 		}
 		parts[n] = t.content(row, i)
+		if t.isSurveyed && t.isOrderedNumber(n) {
+			number, err := c.decode(parts[n])
+			if err == nil {
+				parts[n], err = lines.OrderedNumber(string(number))
+			}
+			if err != nil {
+				return "", fmt.Errorf("column %q: %w", c.name, err)
+			}
+		}
 	}
 	return lines.JoinKey(t.options.Keys, parts, t.options.KeySeparator)
 }

@@ -21,6 +21,8 @@ type Table struct {
 	columns  []column
 	// keys has the indexes of the columns that --key names.
 	keys []int
+	// isSurveyed is true once the types of the columns, and how they write numbers, are known.
+	isSurveyed bool
 
 	quotes  quoteStats
 	escapes escapeStats
@@ -79,6 +81,7 @@ func (t *Table) survey(ctx context.Context) error {
 			t.observe(row)
 		}
 	}
+	t.isSurveyed = true
 	return t.decide()
 }
 
@@ -119,26 +122,34 @@ func (t *Table) decide() error {
 				c.name, cell.line, cell.quoted)
 		}
 	}
-	t.noteKeys()
+	if err := t.checkKeys(); err != nil {
+		return err
+	}
 	if len(fields) > 0 {
 		t.notef("the fields are %.1000q", strings.Join(fields, ", "))
 	}
 	return nil
 }
 
-// noteKeys adds notes about the columns that --key names.
-func (t *Table) noteKeys() {
-	for _, i := range t.keys {
+// checkKeys checks the columns that --key names, and adds notes about them.
+func (t *Table) checkKeys() error {
+	for n, i := range t.keys {
 		c := &t.columns[i]
+		if n > 0 {
+			if err := t.checkSortKey(c); err != nil {
+				return err
+			}
+		}
 		if written := parseColumn(t.header.cells[i]).name; written != c.name {
 			t.notef("column %q is stored as %q; other names keep the header's letter case, unless --column spells them",
 				written, c.name)
 		}
-		if cell := c.stats.marked; c.kind == kindNumber && cell.found() {
+		if cell := c.stats.marked; c.kind == kindNumber && cell.found() && !t.isOrderedNumber(n) {
 			t.notef("line %d: %s goes into the key as it is written: if column %q has whole numbers, save only their digits",
 				cell.line, cell.quoted, c.name)
 		}
 	}
+	return nil
 }
 
 // noteUTF8 adds a warning if a table read in a legacy encoding contains a line that looks like

@@ -21,6 +21,8 @@ func defineRowFlags(cmd *cobra.Command, o *table.Options) {
 		"store each row of a table, or each JSON object, under the key in this `column` or field; repeat it for a key of several")
 	flags.StringVar(&o.KeySeparator, "key-separator", "",
 		"text between the parts of a key (default: the separator of the bucket type, or "+defaultKeySeparator+")")
+	flags.StringVar(&o.SortKeys, "sort-keys", "",
+		"how a number after the first part of a key is written: ordered, so that 9 sorts before 12, or plain (default: ordered for DynamoDB and cqlsh)")
 	flags.StringArrayVar(&o.Columns, "column", nil,
 		"spelling and type of a column, as `NAME[:TYPE]` with text, number, boolean or json; may be repeated")
 	flags.StringVar(&o.Header, "header", "", "`names` of the columns of a table that has no header, with commas between them")
