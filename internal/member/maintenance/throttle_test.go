@@ -50,6 +50,17 @@ func TestThrottleFollowsTheRate(t *testing.T) {
 	})
 }
 
+// However long a member was idle at a higher rate, only the burst that the manual names passes at once.
+func TestLoweredRateHoldsAfterTheBurst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tr := newThrottle(1<<30, noRequests)
+		time.Sleep(time.Hour)
+		tr.setRate(1 << 20)
+		equal(t, "MiB in the first second", mebibytesPerSecond(t, tr, 1, handoff.PriorityNormal)[0], 32+1)
+		equal(t, "MiB in later seconds", mebibytesPerSecond(t, tr, 60, handoff.PriorityNormal)[0], 1)
+	})
+}
+
 func TestThrottleYieldsToClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var delay time.Duration
