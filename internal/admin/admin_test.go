@@ -126,7 +126,7 @@ func TestRing(t *testing.T) {
 	check("", "")
 }
 
-// Inspect shows each owner's copy or error. It refuses data types that consist of many parts.
+// Inspect shows each owner's copy or error. It sums up the entries of sets and maps.
 func TestInspect(t *testing.T) {
 	const idField = `request_id:"0123456789abcdef"`
 	requestID := causal.RequestID([]byte("0123456789abcdef"))
@@ -159,9 +159,12 @@ func TestInspect(t *testing.T) {
 	}
 	_, err := NewAdmin(a).Inspect(t.Context(), &ringdv1.InspectRequest{})
 	equal(t, "without a key", detailOf(err).GetField(), "key")
-	for name, code := range map[string]codes.Code{
-		"set": codes.InvalidArgument, "growset": codes.InvalidArgument, "map": codes.InvalidArgument, "unknown": codes.NotFound, "hll": codes.Unavailable,
-	} {
+	for _, name := range []string{"set", "growset", "map"} {
+		got := must(NewAdmin(a).Inspect(t.Context(), &ringdv1.InspectRequest{Key: keyTo(replica.Key{Type: name, Bucket: "b", Key: "k"})}))
+		got.Copies[0].Member = nil
+		wantMessage(t, got.Copies[0], "size:9 digest:5 entries{count:2 more:true first_expiry_unix_ms:7}")
+	}
+	for name, code := range map[string]codes.Code{"unknown": codes.NotFound, "hll": codes.Unavailable} {
 		_, err := NewAdmin(a).Inspect(t.Context(), &ringdv1.InspectRequest{Key: keyTo(replica.Key{Type: name, Bucket: "b", Key: "k"})})
 		equal(t, name, status.Code(err), code)
 	}

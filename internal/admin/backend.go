@@ -24,6 +24,8 @@ type Backend interface {
 	BucketType(ctx context.Context, name string) (replica.BucketType, error)
 	// Inspect returns each owner's copy of a key, without merging the copies.
 	Inspect(ctx context.Context, k replica.Key) ([]reports.Copy, error)
+	// InspectEntries is like Inspect, for a set or a map. k is the prefix of the names of its parts.
+	InspectEntries(ctx context.Context, k replica.Key) ([]reports.Copy, error)
 
 	// Self describes this member.
 	Self() Self

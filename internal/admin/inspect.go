@@ -6,7 +6,6 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	grpcfront "github.com/ringd/ringd/internal/front/grpc"
 	"github.com/ringd/ringd/internal/request/checks"
-	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/crdt"
 )
@@ -26,15 +25,14 @@ func (s *Admin) Inspect(ctx context.Context, r *ringdv1.InspectRequest) (*ringdv
 	if err != nil {
 		return nil, grpcfront.StatusOf(err)
 	}
-	switch t.Data.Kind {
-	case crdt.None:
-	case crdt.Set, crdt.GrowSet, crdt.Map:
-		return nil, grpcfront.StatusOf(replica.Invalid("key",
-			"can't be inspected: a %v is stored as one object per element or field, and inspect shows one object", t.Data.Kind))
-	default:
+	if t.Data.Kind != crdt.None {
 		k.Key = crdt.Part{}.Name(k.Key)
 	}
-	copies, err := s.backend.Inspect(ctx, k)
+	inspect := s.backend.Inspect
+	if t.Data.Kind == crdt.Set || t.Data.Kind == crdt.GrowSet || t.Data.Kind == crdt.Map {
+		inspect = s.backend.InspectEntries
+	}
+	copies, err := inspect(ctx, k)
 	if err != nil {
 		return nil, grpcfront.StatusOf(err)
 	}
@@ -45,9 +43,17 @@ func (s *Admin) Inspect(ctx context.Context, r *ringdv1.InspectRequest) (*ringdv
 	out := &ringdv1.InspectResponse{Partition: uint32(partition)}
 	for _, c := range copies {
 		row := &ringdv1.InspectResponse_Copy{Member: byID[c.Owner.String()], Size: uint64(c.Bytes)}
-		if c.Err != nil {
+		switch {
+		case c.Err != nil:
 			row.Error = c.Err.Error()
-		} else {
+		case c.Entries != nil:
+			row.Digest = c.Entries.Digest
+			row.Entries = &ringdv1.InspectResponse_Copy_Entries{
+				Count:             uint64(c.Entries.Count),
+				More:              c.Entries.More,
+				FirstExpiryUnixMs: c.Entries.FirstExpiry,
+			}
+		default:
 			inspectObject(row, c.Object)
 		}
 		out.Copies = append(out.Copies, row)

@@ -16,6 +16,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -106,6 +107,14 @@ func (a *plannedMember) Inspect(_ context.Context, k replica.Key) ([]reports.Cop
 		return nil, errInjected
 	}
 	return a.copies[k], nil
+}
+
+func (a *plannedMember) InspectEntries(_ context.Context, k replica.Key) ([]reports.Copy, error) {
+	if k.Key != (crdt.Part{}).Name("k") {
+		return nil, errInjected
+	}
+	entries := &reports.Entries{Count: 2, More: true, Digest: 5, FirstExpiry: 7}
+	return []reports.Copy{{Owner: idOf("a"), Bytes: 9, Entries: entries}}, nil
 }
 
 func (a *plannedMember) Recover(_ context.Context, accept bool) (cluster.Recovered, error) {

@@ -229,6 +229,16 @@ func (m *Member) Inspect(ctx context.Context, k replica.Key) ([]reports.Copy, er
 	return c.Inspect(ctx, k)
 }
 
+// InspectEntries implements admin.Backend.
+func (m *Member) InspectEntries(ctx context.Context, k replica.Key) ([]reports.Copy, error) {
+	c, leave, err := m.enter()
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	return c.InspectEntries(ctx, k)
+}
+
 // BucketType implements admin.Backend.
 func (m *Member) BucketType(ctx context.Context, name string) (replica.BucketType, error) {
 	c, leave, err := m.enter()

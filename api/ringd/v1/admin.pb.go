@@ -2354,6 +2354,8 @@ type InspectResponse_Copy struct {
 	Size uint64 `protobuf:"varint,6,opt,name=size,proto3" json:"size,omitempty"`
 	// in_transaction says that a transaction has locked the strict key, or that the key notes a commit which is being finished.
 	InTransaction bool `protobuf:"varint,7,opt,name=in_transaction,json=inTransaction,proto3" json:"in_transaction,omitempty"`
+	// entries is set for a set or a map, in place of the context and the siblings.
+	Entries       *InspectResponse_Copy_Entries `protobuf:"bytes,8,opt,name=entries,proto3" json:"entries,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2435,6 +2437,13 @@ func (x *InspectResponse_Copy) GetInTransaction() bool {
 		return x.InTransaction
 	}
 	return false
+}
+
+func (x *InspectResponse_Copy) GetEntries() *InspectResponse_Copy_Entries {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
 }
 
 type InspectResponse_Copy_Sibling struct {
@@ -2544,6 +2553,69 @@ func (x *InspectResponse_Copy_Sibling) GetExpiryUnixMs() int64 {
 func (x *InspectResponse_Copy_Sibling) GetVersion() uint64 {
 	if x != nil {
 		return x.Version
+	}
+	return 0
+}
+
+// Entries sums up the elements of a set, or the entries of a map. Those that have expired count until they are swept.
+type InspectResponse_Copy_Entries struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Count uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	// more says that the object has further entries. The count, the digest and the size cover only the first ones.
+	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	// first_expiry_unix_ms is the earliest expiry of an entry. It is 0 if none expires.
+	FirstExpiryUnixMs int64 `protobuf:"varint,3,opt,name=first_expiry_unix_ms,json=firstExpiryUnixMs,proto3" json:"first_expiry_unix_ms,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *InspectResponse_Copy_Entries) Reset() {
+	*x = InspectResponse_Copy_Entries{}
+	mi := &file_ringd_v1_admin_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InspectResponse_Copy_Entries) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InspectResponse_Copy_Entries) ProtoMessage() {}
+
+func (x *InspectResponse_Copy_Entries) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_admin_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InspectResponse_Copy_Entries.ProtoReflect.Descriptor instead.
+func (*InspectResponse_Copy_Entries) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{21, 1, 1}
+}
+
+func (x *InspectResponse_Copy_Entries) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *InspectResponse_Copy_Entries) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *InspectResponse_Copy_Entries) GetFirstExpiryUnixMs() int64 {
+	if x != nil {
+		return x.FirstExpiryUnixMs
 	}
 	return 0
 }
@@ -2735,13 +2807,13 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\vbucket_type\x18\x01 \x01(\v2\x14.ringd.v1.BucketTypeR\n" +
 	"bucketType\"1\n" +
 	"\x0eInspectRequest\x12\x1f\n" +
-	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\"\xec\x06\n" +
+	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\"\x94\b\n" +
 	"\x0fInspectResponse\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x126\n" +
 	"\x06copies\x18\x02 \x03(\v2\x1e.ringd.v1.InspectResponse.CopyR\x06copies\x1a5\n" +
 	"\x03Dot\x12\x14\n" +
 	"\x05actor\x18\x01 \x01(\x04R\x05actor\x12\x18\n" +
-	"\acounter\x18\x02 \x01(\x04R\acounter\x1a\xcb\x05\n" +
+	"\acounter\x18\x02 \x01(\x04R\acounter\x1a\xf3\x06\n" +
 	"\x04Copy\x12(\n" +
 	"\x06member\x18\x01 \x01(\v2\x10.ringd.v1.MemberR\x06member\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x127\n" +
@@ -2749,7 +2821,8 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\bsiblings\x18\x04 \x03(\v2&.ringd.v1.InspectResponse.Copy.SiblingR\bsiblings\x12\x16\n" +
 	"\x06digest\x18\x05 \x01(\x04R\x06digest\x12\x12\n" +
 	"\x04size\x18\x06 \x01(\x04R\x04size\x12%\n" +
-	"\x0ein_transaction\x18\a \x01(\bR\rinTransaction\x1a\xb2\x03\n" +
+	"\x0ein_transaction\x18\a \x01(\bR\rinTransaction\x12@\n" +
+	"\aentries\x18\b \x01(\v2&.ringd.v1.InspectResponse.Copy.EntriesR\aentries\x1a\xb2\x03\n" +
 	"\aSibling\x12/\n" +
 	"\x03dot\x18\x01 \x01(\v2\x1d.ringd.v1.InspectResponse.DotR\x03dot\x12\x1c\n" +
 	"\ttombstone\x18\x02 \x01(\bR\ttombstone\x12\x1d\n" +
@@ -2764,7 +2837,11 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\aversion\x18\t \x01(\x04R\aversion\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\":\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1ad\n" +
+	"\aEntries\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x12\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\x12/\n" +
+	"\x14first_expiry_unix_ms\x18\x03 \x01(\x03R\x11firstExpiryUnixMs\":\n" +
 	"\x0eRecoverRequest\x12(\n" +
 	"\x10accept_data_loss\x18\x01 \x01(\bR\x0eacceptDataLoss\"\xb4\x01\n" +
 	"\x0fRecoverResponse\x12%\n" +
@@ -2852,7 +2929,7 @@ func file_ringd_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_ringd_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_ringd_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_ringd_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_ringd_v1_admin_proto_goTypes = []any{
 	(Member_Liveness)(0),                 // 0: ringd.v1.Member.Liveness
 	(*Member)(nil),                       // 1: ringd.v1.Member
@@ -2888,40 +2965,41 @@ var file_ringd_v1_admin_proto_goTypes = []any{
 	(*InspectResponse_Dot)(nil),          // 31: ringd.v1.InspectResponse.Dot
 	(*InspectResponse_Copy)(nil),         // 32: ringd.v1.InspectResponse.Copy
 	(*InspectResponse_Copy_Sibling)(nil), // 33: ringd.v1.InspectResponse.Copy.Sibling
-	nil,                                  // 34: ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
-	(*Epoch)(nil),                        // 35: ringd.v1.Epoch
-	(*Moves)(nil),                        // 36: ringd.v1.Moves
-	(*MemberChange)(nil),                 // 37: ringd.v1.MemberChange
-	(*Key)(nil),                          // 38: ringd.v1.Key
-	(*Count)(nil),                        // 39: ringd.v1.Count
-	(*durationpb.Duration)(nil),          // 40: google.protobuf.Duration
-	(DataKind)(0),                        // 41: ringd.v1.DataKind
-	(*StageChangeRequest)(nil),           // 42: ringd.v1.StageChangeRequest
-	(*AbortRequest)(nil),                 // 43: ringd.v1.AbortRequest
-	(*PlanRequest)(nil),                  // 44: ringd.v1.PlanRequest
-	(*CommitRequest)(nil),                // 45: ringd.v1.CommitRequest
-	(*CancelRequest)(nil),                // 46: ringd.v1.CancelRequest
-	(*RemoveMemberRequest)(nil),          // 47: ringd.v1.RemoveMemberRequest
-	(*GetSettingsRequest)(nil),           // 48: ringd.v1.GetSettingsRequest
-	(*UpdateSettingsRequest)(nil),        // 49: ringd.v1.UpdateSettingsRequest
-	(*RepairRequest)(nil),                // 50: ringd.v1.RepairRequest
-	(*TransfersRequest)(nil),             // 51: ringd.v1.TransfersRequest
-	(*VerifyRequest)(nil),                // 52: ringd.v1.VerifyRequest
-	(*CheckTreesRequest)(nil),            // 53: ringd.v1.CheckTreesRequest
-	(*RepairIncompleteRequest)(nil),      // 54: ringd.v1.RepairIncompleteRequest
-	(*StageChangeResponse)(nil),          // 55: ringd.v1.StageChangeResponse
-	(*AbortResponse)(nil),                // 56: ringd.v1.AbortResponse
-	(*PlanResponse)(nil),                 // 57: ringd.v1.PlanResponse
-	(*CommitResponse)(nil),               // 58: ringd.v1.CommitResponse
-	(*CancelResponse)(nil),               // 59: ringd.v1.CancelResponse
-	(*RemoveMemberResponse)(nil),         // 60: ringd.v1.RemoveMemberResponse
-	(*GetSettingsResponse)(nil),          // 61: ringd.v1.GetSettingsResponse
-	(*UpdateSettingsResponse)(nil),       // 62: ringd.v1.UpdateSettingsResponse
-	(*RepairProgress)(nil),               // 63: ringd.v1.RepairProgress
-	(*TransfersResponse)(nil),            // 64: ringd.v1.TransfersResponse
-	(*VerifyProgress)(nil),               // 65: ringd.v1.VerifyProgress
-	(*CheckTreesProgress)(nil),           // 66: ringd.v1.CheckTreesProgress
-	(*RepairIncompleteProgress)(nil),     // 67: ringd.v1.RepairIncompleteProgress
+	(*InspectResponse_Copy_Entries)(nil), // 34: ringd.v1.InspectResponse.Copy.Entries
+	nil,                                  // 35: ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
+	(*Epoch)(nil),                        // 36: ringd.v1.Epoch
+	(*Moves)(nil),                        // 37: ringd.v1.Moves
+	(*MemberChange)(nil),                 // 38: ringd.v1.MemberChange
+	(*Key)(nil),                          // 39: ringd.v1.Key
+	(*Count)(nil),                        // 40: ringd.v1.Count
+	(*durationpb.Duration)(nil),          // 41: google.protobuf.Duration
+	(DataKind)(0),                        // 42: ringd.v1.DataKind
+	(*StageChangeRequest)(nil),           // 43: ringd.v1.StageChangeRequest
+	(*AbortRequest)(nil),                 // 44: ringd.v1.AbortRequest
+	(*PlanRequest)(nil),                  // 45: ringd.v1.PlanRequest
+	(*CommitRequest)(nil),                // 46: ringd.v1.CommitRequest
+	(*CancelRequest)(nil),                // 47: ringd.v1.CancelRequest
+	(*RemoveMemberRequest)(nil),          // 48: ringd.v1.RemoveMemberRequest
+	(*GetSettingsRequest)(nil),           // 49: ringd.v1.GetSettingsRequest
+	(*UpdateSettingsRequest)(nil),        // 50: ringd.v1.UpdateSettingsRequest
+	(*RepairRequest)(nil),                // 51: ringd.v1.RepairRequest
+	(*TransfersRequest)(nil),             // 52: ringd.v1.TransfersRequest
+	(*VerifyRequest)(nil),                // 53: ringd.v1.VerifyRequest
+	(*CheckTreesRequest)(nil),            // 54: ringd.v1.CheckTreesRequest
+	(*RepairIncompleteRequest)(nil),      // 55: ringd.v1.RepairIncompleteRequest
+	(*StageChangeResponse)(nil),          // 56: ringd.v1.StageChangeResponse
+	(*AbortResponse)(nil),                // 57: ringd.v1.AbortResponse
+	(*PlanResponse)(nil),                 // 58: ringd.v1.PlanResponse
+	(*CommitResponse)(nil),               // 59: ringd.v1.CommitResponse
+	(*CancelResponse)(nil),               // 60: ringd.v1.CancelResponse
+	(*RemoveMemberResponse)(nil),         // 61: ringd.v1.RemoveMemberResponse
+	(*GetSettingsResponse)(nil),          // 62: ringd.v1.GetSettingsResponse
+	(*UpdateSettingsResponse)(nil),       // 63: ringd.v1.UpdateSettingsResponse
+	(*RepairProgress)(nil),               // 64: ringd.v1.RepairProgress
+	(*TransfersResponse)(nil),            // 65: ringd.v1.TransfersResponse
+	(*VerifyProgress)(nil),               // 66: ringd.v1.VerifyProgress
+	(*CheckTreesProgress)(nil),           // 67: ringd.v1.CheckTreesProgress
+	(*RepairIncompleteProgress)(nil),     // 68: ringd.v1.RepairIncompleteProgress
 }
 var file_ringd_v1_admin_proto_depIdxs = []int32{
 	0,  // 0: ringd.v1.Member.liveness:type_name -> ringd.v1.Member.Liveness
@@ -2932,26 +3010,26 @@ var file_ringd_v1_admin_proto_depIdxs = []int32{
 	27, // 5: ringd.v1.IO.sockets:type_name -> ringd.v1.IO.Way
 	27, // 6: ringd.v1.IO.transport:type_name -> ringd.v1.IO.Way
 	1,  // 7: ringd.v1.StatusResponse.self:type_name -> ringd.v1.Member
-	35, // 8: ringd.v1.StatusResponse.epoch:type_name -> ringd.v1.Epoch
+	36, // 8: ringd.v1.StatusResponse.epoch:type_name -> ringd.v1.Epoch
 	1,  // 9: ringd.v1.StatusResponse.members:type_name -> ringd.v1.Member
-	36, // 10: ringd.v1.StatusResponse.moves:type_name -> ringd.v1.Moves
-	37, // 11: ringd.v1.StatusResponse.staged:type_name -> ringd.v1.MemberChange
-	38, // 12: ringd.v1.RingRequest.key:type_name -> ringd.v1.Key
-	35, // 13: ringd.v1.RingResponse.epoch:type_name -> ringd.v1.Epoch
+	37, // 10: ringd.v1.StatusResponse.moves:type_name -> ringd.v1.Moves
+	38, // 11: ringd.v1.StatusResponse.staged:type_name -> ringd.v1.MemberChange
+	39, // 12: ringd.v1.RingRequest.key:type_name -> ringd.v1.Key
+	36, // 13: ringd.v1.RingResponse.epoch:type_name -> ringd.v1.Epoch
 	1,  // 14: ringd.v1.RingResponse.members:type_name -> ringd.v1.Member
 	28, // 15: ringd.v1.RingResponse.rows:type_name -> ringd.v1.RingResponse.Partition
 	29, // 16: ringd.v1.RingResponse.separators:type_name -> ringd.v1.RingResponse.SeparatorsEntry
 	30, // 17: ringd.v1.RingResponse.type_seeds:type_name -> ringd.v1.RingResponse.TypeSeedsEntry
 	1,  // 18: ringd.v1.MembersResponse.members:type_name -> ringd.v1.Member
-	39, // 19: ringd.v1.BucketType.r:type_name -> ringd.v1.Count
-	39, // 20: ringd.v1.BucketType.w:type_name -> ringd.v1.Count
-	39, // 21: ringd.v1.BucketType.pr:type_name -> ringd.v1.Count
-	39, // 22: ringd.v1.BucketType.pw:type_name -> ringd.v1.Count
-	39, // 23: ringd.v1.BucketType.dw:type_name -> ringd.v1.Count
-	40, // 24: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
-	40, // 25: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
-	41, // 26: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
-	40, // 27: ringd.v1.BucketType.feed_retention:type_name -> google.protobuf.Duration
+	40, // 19: ringd.v1.BucketType.r:type_name -> ringd.v1.Count
+	40, // 20: ringd.v1.BucketType.w:type_name -> ringd.v1.Count
+	40, // 21: ringd.v1.BucketType.pr:type_name -> ringd.v1.Count
+	40, // 22: ringd.v1.BucketType.pw:type_name -> ringd.v1.Count
+	40, // 23: ringd.v1.BucketType.dw:type_name -> ringd.v1.Count
+	41, // 24: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
+	41, // 25: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
+	42, // 26: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
+	41, // 27: ringd.v1.BucketType.feed_retention:type_name -> google.protobuf.Duration
 	12, // 28: ringd.v1.BucketType.bucket_quotas:type_name -> ringd.v1.BucketQuota
 	11, // 29: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
 	11, // 30: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
@@ -2959,65 +3037,66 @@ var file_ringd_v1_admin_proto_depIdxs = []int32{
 	11, // 32: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
 	11, // 33: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
 	11, // 34: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	38, // 35: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
+	39, // 35: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
 	32, // 36: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
-	35, // 37: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
+	36, // 37: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
 	1,  // 38: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
 	31, // 39: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
 	33, // 40: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
-	31, // 41: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
-	34, // 42: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
-	5,  // 43: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
-	7,  // 44: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
-	9,  // 45: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
-	42, // 46: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
-	43, // 47: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
-	44, // 48: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
-	45, // 49: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
-	46, // 50: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
-	47, // 51: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
-	13, // 52: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
-	15, // 53: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
-	17, // 54: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
-	19, // 55: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
-	21, // 56: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
-	48, // 57: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
-	49, // 58: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
-	50, // 59: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
-	51, // 60: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
-	52, // 61: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
-	53, // 62: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
-	54, // 63: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
-	23, // 64: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
-	25, // 65: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
-	6,  // 66: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
-	8,  // 67: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
-	10, // 68: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
-	55, // 69: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
-	56, // 70: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
-	57, // 71: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
-	58, // 72: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
-	59, // 73: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
-	60, // 74: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
-	14, // 75: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
-	16, // 76: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
-	18, // 77: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
-	20, // 78: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
-	22, // 79: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
-	61, // 80: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
-	62, // 81: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
-	63, // 82: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
-	64, // 83: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
-	65, // 84: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
-	66, // 85: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
-	67, // 86: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
-	24, // 87: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
-	26, // 88: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
-	66, // [66:89] is the sub-list for method output_type
-	43, // [43:66] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	34, // 41: ringd.v1.InspectResponse.Copy.entries:type_name -> ringd.v1.InspectResponse.Copy.Entries
+	31, // 42: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
+	35, // 43: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
+	5,  // 44: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
+	7,  // 45: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
+	9,  // 46: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
+	43, // 47: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
+	44, // 48: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
+	45, // 49: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
+	46, // 50: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
+	47, // 51: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
+	48, // 52: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
+	13, // 53: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
+	15, // 54: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
+	17, // 55: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
+	19, // 56: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
+	21, // 57: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
+	49, // 58: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
+	50, // 59: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
+	51, // 60: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
+	52, // 61: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
+	53, // 62: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
+	54, // 63: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
+	55, // 64: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
+	23, // 65: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
+	25, // 66: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
+	6,  // 67: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
+	8,  // 68: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
+	10, // 69: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
+	56, // 70: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
+	57, // 71: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
+	58, // 72: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
+	59, // 73: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
+	60, // 74: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
+	61, // 75: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
+	14, // 76: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
+	16, // 77: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
+	18, // 78: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
+	20, // 79: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
+	22, // 80: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
+	62, // 81: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
+	63, // 82: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
+	64, // 83: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
+	65, // 84: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
+	66, // 85: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
+	67, // 86: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
+	68, // 87: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
+	24, // 88: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
+	26, // 89: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
+	67, // [67:90] is the sub-list for method output_type
+	44, // [44:67] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_admin_proto_init() }
@@ -3039,7 +3118,7 @@ func file_ringd_v1_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_admin_proto_rawDesc), len(file_ringd_v1_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   34,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

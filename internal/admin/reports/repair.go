@@ -77,8 +77,21 @@ type TreeProgress struct {
 type Copy struct {
 	Owner  ring.MemberID
 	Object causal.Object
-	Bytes  int // encoded size of Object
-	Err    error
+	Bytes  int // encoded size of Object, or of the entries
+	// Entries is set in place of Object if the key is a set or a map.
+	Entries *Entries
+	Err     error
+}
+
+// Entries sums up the stored parts of a set or a map that are not deleted.
+type Entries struct {
+	Count int
+	// More is true if the object has more than Count entries.
+	More bool
+	// Digest is equal at owners that have the same entries. It is 0 without entries.
+	Digest uint64
+	// FirstExpiry is in Unix milliseconds. It is 0 if no entry expires.
+	FirstExpiry int64
 }
 
 // IncompleteProgress is the progress of admin.Backend.RepairIncomplete since it began. Failed has only

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,6 +27,9 @@ shown until it is swept; then "expired" stands for the deletion that is left.
 
 A dot, ACTOR:COUNTER, names one write. The actor, in hex, is a random number under
 which an owner counts its writes to a partition, until it crashes or loses data.
+
+For a set or a map, the table shows how many entries each owner has, their digest,
+and when the first of them expires. It covers the first 10,000 entries.
 
 For a strict key, the table shows each owner's value or deletion, its version, and
 two ballots. A ballot is a number that orders the proposals for a key. The owner holds
@@ -56,6 +60,10 @@ ballot begins with fffffffffffff0 in hex, and that of the promised with ffffffff
 
 func printInspected(ctl *cli.Session, r *ringdv1.InspectResponse) {
 	fmt.Fprintf(ctl.Out, "partition %d\n", r.GetPartition())
+	if slices.ContainsFunc(r.GetCopies(), func(c *ringdv1.InspectResponse_Copy) bool { return c.GetEntries() != nil }) {
+		printInspectedEntries(ctl, r.GetCopies())
+		return
+	}
 	strict := isStrictKey(r)
 	contextTitle := "context"
 	dotTitle := "dot"
@@ -77,16 +85,9 @@ func printInspected(ctl *cli.Session, r *ringdv1.InspectResponse) {
 		case len(c.GetSiblings()) == 1:
 			state = "1 sibling"
 		}
-		digest := ""
-		if c.GetDigest() != 0 {
-			digest = strconv.FormatUint(c.GetDigest(), 16)
-		}
-		owners = append(owners, []string{name, state, strconv.FormatUint(c.GetSize(), 10), digest, known})
+		owners = append(owners, []string{name, state, strconv.FormatUint(c.GetSize(), 10), digestText(c), known})
 		for _, s := range c.GetSiblings() {
-			expiry := "never"
-			if at := s.GetExpiryUnixMs(); at != 0 {
-				expiry = printing.Time(time.UnixMilli(at))
-			}
+			expiry := expiryText(s.GetExpiryUnixMs())
 			what := strconv.FormatUint(s.GetValueSize(), 10)
 			switch {
 			case s.GetTombstone() && s.GetExpiryUnixMs() != 0:
@@ -111,6 +112,43 @@ func printInspected(ctl *cli.Session, r *ringdv1.InspectResponse) {
 				"owner", dotTitle, "value bytes>", "content type", "metadata>", "modified", "expires", "request id",
 			}, siblings)
 	}
+}
+
+func printInspectedEntries(ctl *cli.Session, copies []*ringdv1.InspectResponse_Copy) {
+	var rows [][]string
+	for _, c := range copies {
+		entries := c.GetEntries()
+		state := fmt.Sprintf("%d entries", entries.GetCount())
+		expiry := expiryText(entries.GetFirstExpiryUnixMs())
+		switch {
+		case c.GetError() != "":
+			state, expiry = "error: "+c.GetError(), ""
+		case entries.GetCount() == 0:
+			state, expiry = "nothing", ""
+		case entries.GetCount() == 1:
+			state = "1 entry"
+		case entries.GetMore():
+			state = "over " + state
+		}
+		rows = append(rows, []string{
+			printing.Name(c.GetMember().GetName()), state, strconv.FormatUint(c.GetSize(), 10), digestText(c), expiry,
+		})
+	}
+	printing.Table(ctl.Out, []string{"owner", "has", "bytes>", "digest", "first expiry"}, rows)
+}
+
+func digestText(c *ringdv1.InspectResponse_Copy) string {
+	if c.GetDigest() == 0 {
+		return ""
+	}
+	return strconv.FormatUint(c.GetDigest(), 16)
+}
+
+func expiryText(unixMs int64) string {
+	if unixMs == 0 {
+		return "never"
+	}
+	return printing.Time(time.UnixMilli(unixMs))
 }
 
 func dots(all ...*ringdv1.InspectResponse_Dot) string {
