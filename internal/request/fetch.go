@@ -75,9 +75,10 @@ func (c *Core) fetchElement(
 	out := &ringdv1.FetchResponse{Context: c.check.Seal(k, found.Context)}
 	if of.BucketType.Shown(found.Object, c.check.ExpiredBy()).Live() {
 		out.Entries = []*ringdv1.Entry{{
-			Fields:  checks.FieldsTo(part.Fields),
-			Value:   &ringdv1.Entry_Element{Element: []byte(part.Member.Name)},
-			Context: out.Context,
+			Fields:       checks.FieldsTo(part.Fields),
+			Value:        &ringdv1.Entry_Element{Element: []byte(part.Member.Name)},
+			Context:      out.Context,
+			ExpiryUnixMs: found.Object.PartExpiry(),
 		}}
 	}
 	return out, nil

@@ -623,7 +623,9 @@ type Entry struct {
 	//	*Entry_WideCounter
 	Value isEntry_Value `protobuf_oneof:"value"`
 	// context is opaque and only valid for removing this entry.
-	Context       []byte `protobuf:"bytes,7,opt,name=context,proto3" json:"context,omitempty"`
+	Context []byte `protobuf:"bytes,7,opt,name=context,proto3" json:"context,omitempty"`
+	// expiry_unix_ms is when the entry expires. 0 is never. Only Fetch sets it, and not in releases up to 0.8.
+	ExpiryUnixMs  int64 `protobuf:"varint,9,opt,name=expiry_unix_ms,json=expiryUnixMs,proto3" json:"expiry_unix_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -731,6 +733,13 @@ func (x *Entry) GetContext() []byte {
 		return x.Context
 	}
 	return nil
+}
+
+func (x *Entry) GetExpiryUnixMs() int64 {
+	if x != nil {
+		return x.ExpiryUnixMs
+	}
+	return 0
 }
 
 type isEntry_Value interface {
@@ -1030,7 +1039,7 @@ const file_ringd_v1_datatypes_proto_rawDesc = "" +
 	"\rwide_counters\x18\v \x01(\bR\fwideCountersB\n" +
 	"\n" +
 	"\b_elementB\t\n" +
-	"\a_sloppy\"\x88\x02\n" +
+	"\a_sloppy\"\xae\x02\n" +
 	"\x05Entry\x12'\n" +
 	"\x06fields\x18\x01 \x03(\v2\x0f.ringd.v1.FieldR\x06fields\x12\x1a\n" +
 	"\acounter\x18\x02 \x01(\x12H\x00R\acounter\x12\x1a\n" +
@@ -1039,7 +1048,8 @@ const file_ringd_v1_datatypes_proto_rawDesc = "" +
 	"\x04flag\x18\x05 \x01(\bH\x00R\x04flag\x12\"\n" +
 	"\vcardinality\x18\x06 \x01(\x04H\x00R\vcardinality\x12#\n" +
 	"\fwide_counter\x18\b \x01(\tH\x00R\vwideCounter\x12\x18\n" +
-	"\acontext\x18\a \x01(\fR\acontextB\a\n" +
+	"\acontext\x18\a \x01(\fR\acontext\x12$\n" +
+	"\x0eexpiry_unix_ms\x18\t \x01(\x03R\fexpiryUnixMsB\a\n" +
 	"\x05value\"\x82\x01\n" +
 	"\rFetchResponse\x12)\n" +
 	"\aentries\x18\x01 \x03(\v2\x0f.ringd.v1.EntryR\aentries\x12\x16\n" +

@@ -82,8 +82,9 @@ func TestFetchElement(t *testing.T) {
 	onEveryRoute(t, func(t *testing.T, f *fixture, ask askFunc) {
 		k, r := partKey("map", elementPart("a", setPath...)), requestFor("fetch", "map", readFields+setField+`element:"a"`)
 		sealed := f.sealed(k, storedContext)
-		f.result.Object = objectOf(causal.Sibling{Expiry: time.Now().UnixMilli() + 1})
-		wantMessage(t, ask(r).GetFetch(), sealed+`entries{element:"a"`+setField+sealed+"}")
+		expiry := time.Now().UnixMilli() + 1
+		f.result.Object = objectOf(causal.Sibling{Expiry: expiry})
+		wantMessage(t, ask(r).GetFetch(), sealed+fmt.Sprintf(`entries{element:"a" expiry_unix_ms:%d `, expiry)+setField+sealed+"}")
 		f.wantCalls(replica.Get{Key: k, Options: readOptions})
 		time.Sleep(time.Second)
 		wantMessage(t, ask(r).GetFetch(), sealed)

@@ -178,6 +178,7 @@ func (p *CRDTPager) entry(part quorum.Part) (*ringdv1.Entry, error) {
 	k := p.Range.Key
 	k.Key = part.Name
 	e.Context = p.keys.check.Seal(k, causal.Context{Seen: part.Object.Context})
+	e.ExpiryUnixMs = part.Object.PartExpiry()
 	return e, nil
 }
 
