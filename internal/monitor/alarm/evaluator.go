@@ -24,7 +24,7 @@ type Alarm struct {
 	Member string
 	// Detail says what was measured when the condition last held.
 	Detail string
-	// Keys names some keys that the alarm is about, if any. Unlike Detail, it is neither for every user
+	// Keys names some keys or buckets that the alarm is about, if any. Unlike Detail, it is neither for every user
 	// nor for the webhook.
 	Keys string
 	// Since is when the alarm was raised.

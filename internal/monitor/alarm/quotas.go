@@ -52,9 +52,9 @@ func raiseQuotas(f ruleInput) Advice {
 	return advice
 }
 
-// quotaLow names no buckets, because every user may read alarms.
+// quotaLow names buckets only as the finding's keys, because every user may read its detail.
 func quotaLow(f ruleInput) []finding {
-	var low []string
+	var low, buckets []string
 	for _, q := range f.Quotas {
 		if q.UsedRatio() < quotaLowRatio {
 			continue
@@ -63,11 +63,19 @@ func quotaLow(f ruleInput) []finding {
 			bytesize.Decimal(q.UsedBytes), bytesize.Decimal(q.BytesMax))
 		if q.Buckets.Bucket != "" {
 			text = "a part of " + text
+			what := "bucket "
+			if q.Buckets.Prefix {
+				what = "buckets that begin with "
+			}
+			buckets = append(buckets, what+quoteKey(string(q.Buckets.Bucket)))
 		}
 		if q.IsUsedUp() {
 			text += " (writes are refused)"
 		}
 		low = append(low, text)
 	}
-	return about("", len(low) > 0, "%s%s", joinNames(low), mostRefused(f, admission.Quota))
+	if len(low) == 0 {
+		return nil
+	}
+	return []finding{{detail: joinNames(low) + mostRefused(f, admission.Quota), keys: joinNames(buckets)}}
 }

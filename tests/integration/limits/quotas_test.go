@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -102,6 +103,7 @@ func TestWhatAQuotaRefuses(t *testing.T) {
 			health, _ := ringdv1.NewMonitorClient(conn).Health(ctx, new(ringdv1.HealthRequest))
 			return strings.Contains(fmt.Sprint(top.GetStoredTypes()), "plain") &&
 				strings.Contains(fmt.Sprint(health.GetAlarms()), "a part of bucket type plain") &&
+				slices.ContainsFunc(health.GetAlarms(), func(a *ringdv1.Alarm) bool { return strings.Contains(a.Detail, `: bucket "b"`) }) &&
 				m.Metric(t, "quota_used_ratio", "plain") == 3 &&
 				m.Metric(t, "bucket_type_stored_bytes", "plain") > 0
 		})
