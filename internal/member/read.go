@@ -53,7 +53,12 @@ func (m *Member) read() *reading.Reading {
 	r.Peers = peersOf(r, m.node.Alive())
 	r.Crowded = m.crowded.Read()
 	r.StopWaitsFor = m.terminator.WaitReason()
-	r.Sites = m.sites.Status()
+	links, isFirstCollector := m.sites.Status()
+	if isFirstCollector {
+		r.Sites = links
+	} else {
+		r.StandbySites = links
+	}
 	r.Backups = m.backups.Status()
 	r.Pods = m.pods.Read()
 	r.Quotas = m.quotas.Read()

@@ -114,7 +114,7 @@ func (m *Monitor) ownOverview(r *ringdv1.OverviewRequest) *ringdv1.OverviewRespo
 	}
 	m.mu.Unlock()
 
-	health.Sites = withoutSettings(last.Sites)
+	health.Sites = withoutSettings(last.SiteLinks())
 	health.Backups = last.Backups
 	report := reportOf(last)
 	if report.Unchecked { // the check takes a moment, so it has mostly ended since the last reading

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/format/linkstatus"
 	"github.com/ringd/ringd/internal/monitor/alarm"
 )
 
@@ -15,7 +16,7 @@ func healthOf(answers []*ringdv1.OverviewResponse, unanswered []*ringdv1.Unanswe
 	h := &ringdv1.HealthResponse{Unanswered: unanswered}
 	byID := make(map[alarm.ID]*ringdv1.Alarm)
 	for _, answer := range answers {
-		if sites := answer.GetHealth().GetSites(); len(sites) > 0 { // only one member collects the status of the links
+		if sites := answer.GetHealth().GetSites(); len(sites) > 0 { // only two members collect the status of the links
 			h.Sites = sites
 		}
 		if b := answer.GetHealth().GetBackups(); b != nil && (h.Backups == nil || knowsMore(b, h.Backups)) {
@@ -47,9 +48,22 @@ func healthOf(answers []*ringdv1.OverviewResponse, unanswered []*ringdv1.Unanswe
 		return cmp.Or(cmp.Compare(b.Severity, a.Severity), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Member, b.Member))
 	})
 	h.Incomplete = incompleteOf(answers)
-	h.Well = len(h.Alarms) == 0 && len(unanswered) == 0 && h.Incomplete == ""
 	h.Summary = summaryOf(h)
+	h.Well = h.Summary == allIsWell
 	return h
+}
+
+const allIsWell = "all is well"
+
+// brokenFlowsOf returns a text such as "carts to west is down", or "" if all links replicate.
+func brokenFlowsOf(links []*ringdv1.SiteLink) string {
+	var broken []string
+	for _, f := range linkstatus.Flows(links) {
+		if s := f.State(); s == linkstatus.Stopped || s == linkstatus.Down || s == linkstatus.Failing {
+			broken = append(broken, fmt.Sprintf("%s is %s", f.Name(), s))
+		}
+	}
+	return firstOf(broken)
 }
 
 // incompleteOf returns a text such as "16 partitions are incomplete at b", or "" if all members that
@@ -92,11 +106,12 @@ func knowsMore(a, b *ringdv1.BackupStatus) bool {
 
 // summaryOf returns the line that says whether all is well.
 func summaryOf(h *ringdv1.HealthResponse) string {
+	problem := cmp.Or(h.Incomplete, brokenFlowsOf(h.Sites))
 	switch alarms := alarmSummaryOf(h); {
-	case alarms == "" && h.Incomplete == "":
-		return "all is well"
+	case alarms == "" && problem == "":
+		return allIsWell
 	case alarms == "":
-		return "no alarm, but " + h.Incomplete
+		return "no alarm, but " + problem
 	case h.Incomplete == "":
 		return alarms
 	default:

@@ -43,6 +43,7 @@ type world struct {
 		refused                    map[string]bool           // alarms that the receiver answers with 400
 		problems                   []reading.ServiceProblems // of member b
 		upkeep                     upkeep.Status             // of member b
+		links                      []*ringdv1.SiteLink       // which c collects, while b stands by
 		posts                      []string
 	}
 }
@@ -105,6 +106,10 @@ func (w *world) read(name string) *reading.Reading {
 	if name == "b" {
 		r.Services = w.mu.problems
 		r.Upkeep = w.mu.upkeep
+		r.StandbySites = w.mu.links
+	}
+	if name == "c" {
+		r.Sites = w.mu.links
 	}
 	for _, other := range memberNames {
 		p := reading.Peer{ID: idOf(other), Name: other, Alive: !w.mu.hangs[other] && !w.mu.away[other], Link: peer.Stats{Connected: 2}}
@@ -214,6 +219,30 @@ func TestHealthCountsIncompletePartitions(t *testing.T) {
 		w.wantHealth("no alarm, but 2 partitions are incomplete at b")
 		w.set(w.mu.diskFull, "c", true, 2*time.Second)
 		w.wantHealth("1 critical alarm: disk_full (c); 2 partitions are incomplete at b")
+	})
+}
+
+func TestHealthShowsALinkThatIsDown(t *testing.T) {
+	inWorld(t, func(w *world) {
+		connect := func(cells uint32, then time.Duration) {
+			linked := &ringdv1.LinkedType{BucketType: "shop", Cells: 8, CellsConnected: cells, Outgoing: new(ringdv1.LinkFlow)}
+			w.mu.Lock()
+			w.mu.links = []*ringdv1.SiteLink{{Site: "west", Types: []*ringdv1.LinkedType{linked}}}
+			w.mu.Unlock()
+			time.Sleep(then)
+		}
+		connect(8, time.Second)
+		w.wantHealth("all is well")
+		connect(0, time.Second)
+		w.wantHealth("no alarm, but shop to west is down")
+		time.Sleep(time.Minute)
+		w.wantHealth("1 alarm: site_unreachable")
+		kinds, _ := w.events(new(ringdv1.EventsRequest))
+		if !slices.Contains(kinds, "c site_link_down") || slices.Contains(kinds, "b site_link_down") {
+			t.Errorf("only c should report the link, and the events are %q", kinds)
+		}
+		w.set(w.mu.away, "c", true, time.Second)
+		w.wantHealth("1 alarm: site_unreachable")
 	})
 }
 

@@ -463,6 +463,7 @@ func (*HealthRequest) Descriptor() ([]byte, []int) {
 type HealthResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// well says that all members have answered, that none has raised an alarm, and that none lacks data.
+	// It is false, too, while a link to another site is down, failing or stopped.
 	Well bool `protobuf:"varint,1,opt,name=well,proto3" json:"well,omitempty"`
 	// summary is one line for a person.
 	Summary string `protobuf:"bytes,2,opt,name=summary,proto3" json:"summary,omitempty"`

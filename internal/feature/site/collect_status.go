@@ -25,20 +25,37 @@ func (s *Service) ListSites(ctx context.Context, _ *ringdv1.ListSitesRequest) (*
 	return s.collectStatus(ctx), nil
 }
 
-// Status returns the links with their last collected status, or nil if another member is the status
-// collector. It does not block. The caller must not change the result.
-func (s *Service) Status() []*ringdv1.SiteLink { return s.latest.Load().GetLinks() }
+// Status returns the links with their last collected status, or nil unless this member is one of the
+// two that collect it. It also reports whether this member is the first of them. It does not block.
+// The caller must not change the result.
+func (s *Service) Status() (_ []*ringdv1.SiteLink, isFirst bool) {
+	latest := s.latest.Load()
+	if latest == nil {
+		return nil, false
+	}
+	return latest.links, latest.isFirst
+}
 
-// isStatusCollector reports whether this member collects the status of the links. The reachable member
-// with the lowest id does, so no raft leader is needed.
-func (s *Service) isStatusCollector(clusterState *state.State) bool {
+// collectedStatus is the status of the links, as one of the collectors has seen it.
+type collectedStatus struct {
+	links   []*ringdv1.SiteLink
+	isFirst bool
+}
+
+// statusCollectors is how many members collect the status of the links. Each raises the alarms about
+// them. With only one, an alarm would end with its member, and the next would wait before raising it.
+const statusCollectors = 2
+
+// collectorRank returns how many reachable members have a lower id than this one, up to
+// statusCollectors. Those with the lowest ids collect the status, so no raft leader is needed.
+func (s *Service) collectorRank(clusterState *state.State) (rank int) {
 	cluster := s.config.Cluster
 	for id, m := range clusterState.Members {
-		if !m.Gone && id.Compare(cluster.Self()) < 0 && cluster.Up(id) {
-			return false
+		if rank < statusCollectors && !m.Gone && id.Compare(cluster.Self()) < 0 && cluster.Up(id) {
+			rank++
 		}
 	}
-	return true
+	return rank
 }
 
 // collectStatus asks all members, and returns the links with their status.

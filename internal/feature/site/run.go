@@ -48,7 +48,7 @@ func (s *Service) Run() {
 // collectStatusEvery is how often the link status is refreshed for metrics and alarms.
 const collectStatusEvery = 2 * time.Second
 
-// watch periodically collects the status of the links, while there are any and this member is the
+// watch periodically collects the status of the links, while there are any and this member is a
 // status collector.
 func (s *Service) watch(changed wakeSignal) {
 	for {
@@ -58,9 +58,11 @@ func (s *Service) watch(changed wakeSignal) {
 			again = time.After(collectStatusEvery)
 			wake = nil
 		}
-		if len(clusterState.Links) > 0 && s.isStatusCollector(clusterState) {
-			s.latest.Store(s.collectStatus(s.ctx))
-			s.recordProgress()
+		if rank := s.collectorRank(clusterState); len(clusterState.Links) > 0 && rank < statusCollectors {
+			s.latest.Store(&collectedStatus{links: s.collectStatus(s.ctx).Links, isFirst: rank == 0})
+			if rank == 0 {
+				s.recordProgress()
+			}
 		} else {
 			s.latest.Store(nil)
 		}

@@ -68,8 +68,8 @@ type Service struct {
 	editing, connections *semaphore.Weighted
 	statuses             *statusTable
 	mirrorWindow         mirror.Window
-	// latest is the last collected status, or nil unless this member is the status collector.
-	latest atomic.Pointer[ringdv1.ListSitesResponse]
+	// latest is the last collected status, or nil unless this member is a status collector.
+	latest atomic.Pointer[collectedStatus]
 }
 
 // connectionsMax bounds the connections that a member accepts. A busy connection uses about 2 MB of

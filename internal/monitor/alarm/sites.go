@@ -146,7 +146,7 @@ var siteRules = []*Rule{
 func siteUnreachable(f ruleInput) []finding {
 	var down []string
 	var reason string
-	for _, link := range f.Sites {
+	for _, link := range f.SiteLinks() {
 		var types []string
 		for _, t := range link.Types {
 			if !linkstatus.IsUp(t) {
@@ -164,7 +164,7 @@ func siteUnreachable(f ruleInput) []finding {
 
 func siteCertificateExpiring(f ruleInput) []finding {
 	var due []string
-	for _, link := range f.Sites {
+	for _, link := range f.SiteLinks() {
 		if e := link.FirstExpiry; e != nil && f.Time.After(e.RenewBy.AsTime()) {
 			due = append(due, linkstatus.Expiry(link))
 		}
@@ -174,7 +174,7 @@ func siteCertificateExpiring(f ruleInput) []finding {
 
 func siteDiverged(f ruleInput) []finding {
 	var stopped []string
-	for _, flow := range linkstatus.Flows(f.Sites) {
+	for _, flow := range linkstatus.Flows(f.SiteLinks()) {
 		if flow.State() == linkstatus.Stopped {
 			stopped = append(stopped, flow.Name())
 		}
@@ -184,7 +184,7 @@ func siteDiverged(f ruleInput) []finding {
 
 func siteDiffers(f ruleInput) []finding {
 	var differing []string
-	for _, flow := range linkstatus.Flows(f.Sites) {
+	for _, flow := range linkstatus.Flows(f.SiteLinks()) {
 		if flow.KeysDiffering > 0 {
 			differing = append(differing, fmt.Sprintf("%s (%s)", flow.Name(), flow.Differences()))
 		}
@@ -195,7 +195,7 @@ func siteDiffers(f ruleInput) []finding {
 func siteBehind(f ruleInput) []finding {
 	var behind []string
 	var reason string
-	for _, flow := range linkstatus.Flows(f.Sites) {
+	for _, flow := range linkstatus.Flows(f.SiteLinks()) {
 		since, wasCompared := flow.SinceCompared(f.Time)
 		switch state, lag := flow.State(), flow.Lag.AsDuration(); {
 		case state == linkstatus.Stopped, state == linkstatus.Down, state == linkstatus.FirstCopy:

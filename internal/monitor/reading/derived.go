@@ -3,6 +3,7 @@ package reading
 import (
 	"slices"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/ring"
 )
@@ -107,3 +108,6 @@ func (c Collections) LargestBytes() int64 {
 	}
 	return c.Largest[0].Bytes
 }
+
+// SiteLinks returns the status of the links to other sites, if this member collects it or stands by.
+func (r *Reading) SiteLinks() []*ringdv1.SiteLink { return slices.Concat(r.Sites, r.StandbySites) }

@@ -94,8 +94,11 @@ type Reading struct {
 	Services []ServiceProblems
 	// Sites is the status of the replication links to other sites. One member collects it for the
 	// whole cluster, and it is empty at all others.
-	Sites       []*ringdv1.SiteLink
-	SiteTraffic []SiteTraffic
+	Sites []*ringdv1.SiteLink
+	// StandbySites is the same at the member that would take over. It is for alarms, and not for
+	// metrics or events, which would then count each link twice.
+	StandbySites []*ringdv1.SiteLink
+	SiteTraffic  []SiteTraffic
 	// Backups is nil if the member knows of no scheduled backups.
 	Backups *ringdv1.BackupStatus
 }
