@@ -52,8 +52,12 @@ func printAlarms(ctl *cli.Session, alike []*ringdv1.Alarm, brief briefMode) {
 	var lines []string
 	var advice [][]printing.LabeledText
 	for _, alarm := range alike {
+		detail := printing.OneLine(alarm.GetDetail())
+		if alarm.GetClearing() {
+			detail = "the cause is gone; it was: " + detail
+		}
 		lines = append(lines, fmt.Sprintf("%s for %s: %s",
-			printing.AlarmTitle(alarm), printing.Span(alarm.GetRaisedSeconds()), printing.OneLine(alarm.GetDetail())))
+			printing.AlarmTitle(alarm), printing.Span(alarm.GetRaisedSeconds()), detail))
 		next := printing.Advice(alarm)
 		isRepeated := slices.ContainsFunc(advice, func(other []printing.LabeledText) bool { return slices.Equal(other, next) })
 		if !isRepeated && !alarm.GetClearing() {
