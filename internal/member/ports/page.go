@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -30,6 +31,21 @@ func (s *Servers) newPage() (http.Handler, grpc.ServiceRegistrar) {
 		CheckOrigin: func(r *http.Request) error {
 			return grpcfront.StatusOf(cmp.Or(origin.CheckPage(r), s.access.checkOrigin(r)))
 		},
+		RedisKeyCounts: s.redisKeyCounts,
 	})
 	return page, enforcer.LoginFirst(page)
+}
+
+// redisCountWithin is how long the page waits for a new count of Redis' keys before it gets the last one.
+const redisCountWithin = 5 * time.Second
+
+func (s *Servers) redisKeyCounts(r *http.Request) (counts []float64, _ error) {
+	caller := httpCaller(s.access.guard, r)
+	if err := caller.Check(r.Context(), guard.Request{Action: "Redis.Execute", AnyUser: true}); err != nil {
+		return nil, grpcfront.StatusOf(err)
+	}
+	for _, database := range s.core.Open(caller).RedisTallies(r.Context(), redisCountWithin) {
+		counts = append(counts, database.Keys)
+	}
+	return counts, nil
 }

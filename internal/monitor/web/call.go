@@ -35,6 +35,7 @@ var methods = map[string]dataExposure{
 	ringdv1.Monitor_Top_FullMethodName:           storedData,
 	ringdv1.KV_Get_FullMethodName:                storedData,
 	ringdv1.DataTypes_Fetch_FullMethodName:       storedData,
+	ringdv1.Redis_Execute_FullMethodName:         storedData, // only redisCommands
 }
 
 // requestBytesMax is the maximum size of a request body. The largest requests contain one key, or
@@ -66,6 +67,12 @@ func (p *Page) call(w http.ResponseWriter, r *http.Request, method string) {
 		}
 		if err != nil {
 			return status.Errorf(codes.InvalidArgument, "the request can't be read: %v", err)
+		}
+		switch request := request.(type) {
+		case *ringdv1.RedisRequest:
+			return checkRedisCommands(request)
+		case *ringdv1.InspectRequest:
+			useStoredName(request.Key)
 		}
 		return nil
 	}

@@ -1,9 +1,12 @@
 // Package web serves a member's web page: the files in static/, and the calls that their scripts make.
 //
-// The page has no API of its own. A call is POST rpc/SERVICE/METHOD with the request of that RPC in
+// A call is POST rpc/SERVICE/METHOD with the request of that RPC in
 // JSON. It runs the same handler and permission check as gRPC does. Only the RPCs listed in the
 // variable methods can be called, and none of them changes anything. For listings, counts and
 // queries, the scripts use the HTTP API below /v1/.
+//
+// The page knows Redis' keys by the names that Redis' clients use, also in Admin.Inspect. No RPC
+// estimates their number, so GET rpc/redis-key-counts does, as INFO would.
 package web
 
 import (
@@ -27,6 +30,9 @@ type Config struct {
 	Intercept grpc.UnaryServerInterceptor
 	// CheckOrigin returns a gRPC status error if r's origin is not allowed to see stored data.
 	CheckOrigin func(r *http.Request) error
+	// RedisKeyCounts estimates the number of keys in each Redis database, or returns a gRPC status error.
+	// The number is 0 for a database that r's caller may not list.
+	RedisKeyCounts func(r *http.Request) ([]float64, error)
 }
 
 // Page is the http.Handler of the web page. It expects paths relative to the page's root. Call
@@ -74,6 +80,8 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Cache-Control", "no-store") // the files change with each release, and the answers have stored data
 	method, isCall := strings.CutPrefix(r.URL.Path, "/rpc/")
 	switch {
+	case isCall && method == "redis-key-counts" && r.Method == http.MethodGet:
+		p.serveRedisKeyCounts(w, r)
 	case isCall && r.Method == http.MethodPost:
 		p.call(w, r, "/"+method)
 	case !isCall && (r.Method == http.MethodGet || r.Method == http.MethodHead):

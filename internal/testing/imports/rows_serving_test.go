@@ -294,7 +294,7 @@ var servingRows = []row{
 		why: "the monitor reads what the parts of a member tell about themselves, and none of them knows the monitor",
 		within: []string{
 			"internal/monitor/...", "api/ringd/v1", "internal/admin/reports", "internal/front/grpc", "internal/request", "cluster", "cluster/account", "cluster/state", "cluster/datadir", "handoff/...", "replica", "ring", "storage/pebblestore",
-			"vnode/executor", "internal/access/admission", "internal/access/certs", "internal/base/bytesize", "internal/base/clock", "internal/base/memory", "internal/base/event", "internal/feature/feed", "internal/feature/feed/wake", "internal/peer", "internal/format/linkstatus", "internal/feature/topic", "internal/base/version",
+			"vnode/executor", "internal/access/admission", "internal/access/certs", "internal/base/bytesize", "internal/base/clock", "internal/base/memory", "internal/base/event", "internal/feature/feed", "internal/feature/feed/wake", "internal/peer", "internal/format/linkstatus", "internal/format/redisdb", "internal/feature/topic", "internal/base/version",
 		},
 		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
 		tests:   []string{"internal/access/origin"},
