@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -32,14 +33,18 @@ export class Cluster {
   #members = new Map();
   #flags = ['--alarm-patience=0.1', '--log-level=error'];
   #env = {};
+  #redisAddress;
 
   /** start starts the members n1, n2 and so on, and returns their addresses. A secure cluster has TLS, and the user admin. */
-  async start({ size, secure = false, partitions = 64 }) {
+  async start({ size, secure = false, partitions = 64, redis = false, backups = false }) {
     if (secure) await this.#secure();
+    if (redis) this.#flags.push('--redis=127.0.0.1:0');
+    if (backups) await this.#prepareBackups();
     // At n1 each request is slow, so that the names of keys appear in events.
-    const { grpc, http } = await this.add('n1', '--bootstrap', `--partitions=${partitions}`, `--replicas=${size}`, '--zone=zone-1', '--slow-request=1ns');
+    const { grpc, http, redis: redisAddress } = await this.add('n1', '--bootstrap', `--partitions=${partitions}`, `--replicas=${size}`, '--zone=zone-1', '--slow-request=1ns');
     this.#env.RINGCTL_ADDR = grpc;
     this.address = grpc;
+    this.#redisAddress = redisAddress;
     this.url = `${secure ? 'https' : 'http'}://${http}/ui/`;
     const others = await Promise.all(Array.from({ length: size - 1 }, (_, i) => this.add(`n${i + 2}`, `--zone=zone-${i + 2}`)));
     await eventually(() => this.ringctl('commit', '--yes'));
@@ -61,6 +66,21 @@ export class Cluster {
     await this.ringctl('cert', 'member', 'n*', '127.0.0.1', '--out', 'tls');
     this.#flags.push('--tls-dir=tls', `--admin-password-file=${this.file('password', PASSWORD)}`);
     this.#env = { RINGCTL_TLS_CA: 'tls/ca.crt', RINGCTL_USER: 'admin', RINGCTL_PASSWORD: PASSWORD };
+  }
+
+  async #prepareBackups() {
+    await this.ringctl('backup', 'init', 'backups', '--key-file=backup.key');
+    this.#flags.push(`--backup-to=${join(this.#dir, 'backups')}`, '--backup-key-file=backup.key');
+  }
+
+  /** redis sends commands to n1's Redis port, and fails if one of them does. */
+  async redis(...commands) {
+    const [host, port] = this.#redisAddress.split(':');
+    const socket = connect({ host, port, timeout: WITHIN_MS });
+    socket.on('timeout', () => socket.destroy(new Error('no reply from the Redis port')));
+    const bulk = (word) => `$${Buffer.byteLength(`${word}`)}\r\n${word}\r\n`;
+    socket.write([...commands, ['QUIT']].map((words) => `*${words.length}\r\n${words.map(bulk).join('')}`).join(''));
+    assert.doesNotMatch(Buffer.concat(await socket.toArray()).toString(), /^-/m);
   }
 
   /** add starts a member, and returns its addresses. */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { Cluster, PASSWORD, eventually } from './cluster.js';
 import { serveForeignPage } from './foreign.js';
-import { Visitor, launchBrowser } from './visitor.js';
+import { SCREENS, Visitor, launchBrowser } from './visitor.js';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
 
@@ -22,20 +22,60 @@ function setUp(options) {
   return { cluster, visitor };
 }
 
+/** onEachScreen adds a test for a phone and for a desktop. */
+function onEachScreen(visitor, name, test) {
+  for (const [screen, size] of Object.entries(SCREENS)) {
+    it(`${name}, on a ${screen}`, async (t) => {
+      t.after(() => visitor.page.setViewportSize(SCREENS.desktop));
+      await visitor.page.setViewportSize(size);
+      await test(screen);
+    });
+  }
+}
+
+/** checkAdvice waits until the page gives the advice of "ringctl status" for each alarm, and a command matches a pattern. */
+const checkAdvice = (cluster, visitor, pattern) => eventually(async () => {
+  const { stdout } = await cluster.ringctl('status');
+  const printed = [];
+  let name;
+  for (const [, label, text] of stdout.matchAll(/^(alarm| {2}to do| {2}next| {2}run) +(.*)$/gm)) {
+    if (label === 'alarm') name = text.split(' ')[1];
+    else printed.push(`${name}: ${label.trim()}: ${text.replaceAll('`', '')}`);
+  }
+  const shown = await visitor.page.locator('#alarms article > dl > dt').evaluateAll((terms) => terms.flatMap((term) => {
+    const label = { 'Do first': 'to do', Next: 'next', Run: 'run' }[term.textContent];
+    const lines = label === 'run' ? [...term.nextSibling.children] : [term.nextSibling];
+    return label ? lines.map((line) => `${term.closest('article').dataset.key.split(' ')[0]}: ${label}: ${line.textContent}`) : [];
+  }));
+  assert.deepEqual([...new Set(shown)], [...new Set(printed)]);
+  assert.match(shown.join('\n'), pattern);
+});
+
 function withAnotherSite() {
-  const { cluster, visitor } = setUp({ size: 1 });
+  const { cluster, visitor } = setUp({ size: 2, partitions: 8 });
   const island = new Cluster();
   after(() => island.stop());
 
   it('shows a link, and that it is down', async () => {
-    await island.start({ size: 1 });
+    await island.start({ size: 1, partitions: 8 });
     await cluster.ringctl('bucket-type', 'create', 'shop');
-    await island.ringctl('site', 'link', 'hub', cluster.address, '--as=island', '--bucket-type=shop');
+    await eventually(() => island.ringctl('site', 'link', 'hub', cluster.address, '--as=island', '--bucket-type=shop'));
     await visitor.sees('#sites td', 'shop from island');
     await visitor.sees('#sites .state.well', 'following');
     await island.kill('n1');
     await visitor.sees('#sites .state.warning', 'down');
+    assert.equal(await visitor.page.locator('.banner.well').count(), 0);
+    assert.equal(JSON.parse((await cluster.ringctl('status', '--output=json')).stdout).health.well, false);
     await visitor.checkLayout('sites');
+  });
+
+  it("keeps a link's alarm when a member that watches the link dies", async () => {
+    const alarm = '#alarms [data-key^=site_unreachable]';
+    await visitor.sees(alarm, 'seen by n1, n2');
+    await checkAdvice(cluster, visitor, /run: ringctl site status/);
+    await cluster.kill('n2');
+    await visitor.sees('#members [data-key=n2]', 'not answering');
+    assert.equal(await visitor.page.locator(alarm).count(), 1);
   });
 }
 
@@ -45,6 +85,8 @@ function withoutAccounts() {
   it('shows a healthy cluster', async () => {
     await visitor.sees('.banner.well', '3 of 3');
     assert.match(await visitor.page.title(), /well/);
+    await visitor.sees('#members [data-key=n1]', cluster.address);
+    await visitor.sees('#members [data-key=n1]', /\d MiBof \d+ MiB.*\.\d [kMGT]B free/);
     await visitor.checkLayout('healthy');
   });
 
@@ -76,11 +118,13 @@ function withoutAccounts() {
     await eventually(() => cluster.ringctl('set', 'add', 'carts', 'alice', 'milk', '--bucket-type', 'sets'));
     await visitor.readKey('sets', 'carts', 'alice');
     await visitor.sees('#key-result td', 'milk');
+    await visitor.sees('#key-owners', '3 of 3 owners answered, and they agree');
 
     await cluster.ringctl('put', 'files', 'large', '--file', cluster.file('large', 'word '.repeat(60_000)));
     await visitor.readKey('default', 'files', 'l\\x61rge');
     await visitor.press('#key-result button');
     await visitor.sees('pre', 'word word');
+    assert.equal(await visitor.page.textContent('pre'), 'word '.repeat(60_000));
   });
 
   const api = (path) => new URL(`/v1/buckets/site/${path}`, cluster.url).href;
@@ -184,6 +228,7 @@ function withoutAccounts() {
     await visitor.page.reload();
     await visitor.sees('.figures', /Data\s*at least/);
     const alarm = '#alarms [data-key="member_unreachable n2"]';
+    await checkAdvice(cluster, visitor, /next: .*n2.*\n.*run: ringctl (replace-disk|remove) n2/);
     await visitor.press(`${alarm} summary`);
     const age = visitor.page.locator(`${alarm} .heading .muted`);
     const earlier = await age.textContent();
@@ -196,16 +241,19 @@ function withoutAccounts() {
     await visitor.checkLayout('killed-dark');
   });
 
-  it('says when its own member stops answering', async () => {
+  it('says when its own member stops answering', async (t) => {
     await cluster.kill('n1');
     await visitor.sees('#health', 'No answer from n1');
     assert.match(await visitor.page.title(), /No answer/);
     await visitor.checkLayout('no-answer');
+    const tab = await visitor.openTab(t);
+    await tab.goto(await visitor.page.getAttribute('#health a:text-is("n3")', 'href'));
+    await tab.locator('.figures', { hasText: /Seen from\s*n3/ }).waitFor();
   });
 }
 
 function withData() {
-  const { cluster, visitor } = setUp({ size: 1 });
+  const { cluster, visitor } = setUp({ size: 1, redis: true, backups: true });
   const seesKeys = (want) => eventually(async () => assert.deepEqual(await visitor.page.locator('#data-keys .choice').allTextContents(), want));
   const numbered = (prefix, from, to) => Array.from({ length: to - from }, (_, i) => prefix + `${from + i}`.padStart(2, '0'));
   const next = (list) => visitor.press(`#data-${list} .pages button:nth-child(2)`);
@@ -218,15 +266,15 @@ function withData() {
 
   it('lists buckets with their sizes, and keys in pages', async () => {
     await cluster.ringctl('bucket-type', 'create', 'history', '--separator', '/');
-    await fill('history', 'orders', [...numbered('ann/', 0, 25), ...numbered('bob/', 0, 25)]);
+    await fill('history', 'orders', [...numbered('ann/', 0, 55), ...numbered('bob/', 0, 55)]);
     await visitor.browse('history');
-    await visitor.sees('#data-buckets td', /^50 keys, 450 B$/);
+    await visitor.sees('#data-buckets td', /^110 keys, 990 B$/);
     await visitor.choose('buckets', 'orders');
-    await seesKeys(numbered('ann/', 0, 20));
+    await seesKeys(numbered('ann/', 0, 50));
     await visitor.find({ prefix: 'bob/' });
-    await seesKeys(numbered('bob/', 0, 20));
+    await seesKeys(numbered('bob/', 0, 50));
     await next('keys');
-    await seesKeys(numbered('bob/', 20, 25));
+    await seesKeys(numbered('bob/', 50, 55));
     await visitor.sees('#data-keys [aria-disabled]:focus', 'Next');
     await visitor.press('#data-keys .pages button');
     await visitor.choose('keys', 'bob/01');
@@ -267,7 +315,7 @@ function withData() {
 
   it('pages through buckets, and says which size is an estimate', async () => {
     await cluster.ringctl('bucket-type', 'create', 'many');
-    await Promise.all(numbered('b', 0, 20).map((bucket) => fill('many', bucket, ['k'])));
+    await Promise.all(numbered('b', 0, 50).map((bucket) => fill('many', bucket, ['k'])));
     // A member counts exactly if its first partition suggests fewer than 10,000 keys, so stay well above that.
     for (const prefix of numbered('', 0, 16)) await fill('many', 'large', numbered(prefix, 0, 1000));
     await visitor.browse('many');
@@ -277,23 +325,205 @@ function withData() {
 
   it('finds keys by an index', async () => {
     await cluster.ringctl('bucket-type', 'create', 'people', '--index', 'age', '--index', 'city');
-    await put('people', 'staff', numbered('p', 0, 30).map((key, age) => ({ key, value: JSON.stringify({ age, city: age < 5 ? 'Berlin' : MARKUP }) })));
+    await put('people', 'staff', numbered('p', 0, 60).map((key, age) => ({ key, value: JSON.stringify({ age, city: age < 5 ? 'Berlin' : MARKUP }) })));
     await visitor.browse('people');
     await visitor.choose('buckets', 'staff');
     await visitor.page.selectOption('[name=index]', 'city');
     await visitor.find({ equal: MARKUP });
-    await seesKeys(numbered('p', 5, 25));
+    await seesKeys(numbered('p', 5, 55));
     await next('keys');
-    await seesKeys(numbered('p', 25, 30));
+    await seesKeys(numbered('p', 55, 60));
     await visitor.sees('td[data-label=Term]', MARKUP);
 
     await visitor.page.selectOption('[name=index]', 'age');
     await visitor.page.selectOption('[name=match]', 'range');
-    await visitor.find({ from: '28' });
-    await seesKeys(['p28', 'p29']);
+    await visitor.find({ from: '58' });
+    await seesKeys(['p58', 'p59']);
     await visitor.find({ from: '9', to: '11' });
     await seesKeys(['p09', 'p10', 'p11']);
     await visitor.checkLayout('data-query');
+    await visitor.page.reload();
+    await seesKeys(['p09', 'p10', 'p11']);
+    assert.equal(await visitor.page.inputValue('[name=to]'), '11');
+  });
+
+  const TIME = /\d{4}-\d\d-\d\d \d\d:\d\d:\d\d CES?T/;
+  const seesTexts = (selector, want) => eventually(async () => assert.deepEqual(await visitor.texts(selector), want));
+  const nextEntries = () => visitor.page.click('#key-content .pages button:nth-child(2)');
+  const TEXT = 'C:\\dir\r\n👩\u200d👩\u200d👧 می\u200cخواهم ❤\ufe0f  ';
+
+  it('takes the data of an application', async () => {
+    await eventually(() => cluster.redis(['SET', 'greeting', 'hello world']));
+    await cluster.redis(
+      ['SET', 'session', TEXT, 'EXAT', 4102444800], ['SET', 'gone', 1], ['DEL', 'gone'], ['SET', 'a*b', 1], ['SET', 'aab', 1],
+      ['HSET', '{user}:profile', 'name', MARKUP], ['SADD', '{user}:tags', 'red'], ['ZADD', '{user}:scores', 1.5, 'ann'],
+      ['RPUSH', 'queue', ...numbered('job', 0, 60)], ...numbered('', 1, 53).map((id) => ['XADD', 'log', `${id}-0`, 'n', id]),
+      ['SELECT', 1], ['SET', 'long', 'x'.repeat(600_000)]);
+    await cluster.ringctl('bucket-type', 'create', 'sets', '--data=set', '--ttl=24h');
+    await cluster.ringctl('bucket-type', 'create', 'maps', '--data=map', '--ttl=24h');
+    await cluster.ringctl('bucket-type', 'create', 'counters', '--data=counter', '--ttl=24h');
+    await cluster.ringctl('set', 'add', 'b', 'k', ...numbered('e', 100, 320), '--bucket-type=sets');
+    await cluster.ringctl('set', 'remove', 'b', 'k', 'e100', '--bucket-type=sets');
+    await cluster.ringctl('map', 'update', 'b', 'k', 'path:assign=C:\\dir', '--bucket-type=maps');
+    await cluster.ringctl('counter', 'increment', 'b', 'k', '7', '--bucket-type=counters');
+    await cluster.ringctl('put', 'texts', '\\\\host\\dir ', TEXT);
+    assert.match((await cluster.ringctl('inspect', 'b', 'k', '--bucket-type=sets')).stdout, /n1\W+219 entries\W+\d+\W+[\da-f]+\W+\d{4}-/);
+    assert.match((await cluster.ringctl('inspect', 'b', 'k', '--bucket-type=maps')).stdout, /n1\W+1 entry /);
+  });
+
+  onEachScreen(visitor, "shows Redis' keys", async (screen) => {
+    await visitor.visit('data', { type: 'redis' });
+    await visitor.sees('#data-buckets tr', /^09 keys$/);
+    await visitor.choose('buckets', '0');
+    await seesKeys(['a*b', 'aab', 'greeting', 'log', 'queue', 'session', '{user}:profile', '{user}:scores', '{user}:tags']);
+    await visitor.find({ prefix: 'a*' });
+    await seesKeys(['a*b']);
+    await visitor.find({ prefix: '{user}:p' });
+    await visitor.choose('keys', '{user}:profile');
+    await seesTexts('#data-value td', ['name', MARKUP]);
+    if (screen === 'phone') await visitor.checkLayout('redis');
+    await visitor.press('#data-value .heading a');
+    await visitor.sees('#key-owners td[data-label=Siblings]', / B$/);
+
+    const read = (key, bucket = '0') => visitor.visit('key', { type: 'redis', bucket, key });
+    await visitor.readKey('redis', '0', 'greeting');
+    await seesTexts('#key-content dd, #key-content pre', ['string', 'never', '11 B', 'hello world']);
+    await read('session');
+    await seesTexts('#key-content dd', ['string', '2100-01-01 01:00:00 CET', '53 B']);
+    await read('{user}:tags');
+    await seesTexts('#key-content td', ['red']);
+    await read('{user}:scores');
+    await seesTexts('#key-content td', ['ann', '1.5']);
+    await read('queue');
+    await seesTexts('td[data-label=Element]:visible', numbered('job', 0, 50));
+    await nextEntries();
+    await seesTexts('td[data-label=Element]:visible', numbered('job', 50, 60));
+    await read('log');
+    await visitor.sees('td[data-label=ID]', '50-0');
+    await nextEntries();
+    await seesTexts('td[data-label=ID]', ['51-0', '52-0']);
+    if (screen === 'phone') await visitor.checkLayout('redis-stream');
+    await read('gone');
+    await visitor.sees('#key-content', 'Not found');
+    await read('long', '1');
+    await visitor.press('#key-content button');
+    await visitor.sees('#key-content summary', 'Part 2 of 2');
+    assert.equal((await visitor.texts('#key-content pre')).join(''), 'x'.repeat(600_000));
+  });
+
+  onEachScreen(visitor, 'shows data types, and text as it was written', async (screen) => {
+    await visitor.visit('key', { type: 'sets', bucket: 'b', key: 'k' });
+    await visitor.sees('#key-content td[data-label=Expires]', TIME);
+    await visitor.sees('#key-owners td[data-label=Entries]', /^219$/);
+    for (const last of ['e200', 'e250', 'e300', 'e319']) {
+      await nextEntries();
+      await visitor.sees('#key-content td', last);
+    }
+    if (screen === 'phone') await visitor.checkLayout('set');
+    for (const [type, value] of [['maps', /^C:\\dir$/], ['counters', /^7$/]]) {
+      await visitor.visit('key', { type, bucket: 'b', key: 'k' });
+      await visitor.sees('#key-content td[data-label=Value]', value);
+      await visitor.sees('#key-content td[data-label=Expires]', TIME);
+      await visitor.sees('#key-owners', '1 of 1 owners answered');
+    }
+    await visitor.visit('key', { type: 'counters', bucket: 'b', key: 'never' });
+    await visitor.sees('#key-content', 'Not found');
+
+    await visitor.readKey('default', 'texts', '\\\\host\\dir ');
+    await seesTexts('#key-content h3, #key-content pre', ['texts / \\\\host\\dir ', TEXT]);
+    assert.deepEqual(await visitor.texts('#key-content .spaces'), [' ', '  ']);
+    if (screen === 'phone') await visitor.checkLayout('text');
+  });
+
+  onEachScreen(visitor, 'gives each place an address, and moves to what was opened', async () => {
+    const { page } = visitor;
+    await visitor.browse('many');
+    await visitor.isAt('#data-type');
+    await visitor.type('[name=buckets]', 'ARG');
+    await page.keyboard.press('Enter');
+    await seesTexts('#data-buckets .choice', ['large']);
+    await visitor.choose('buckets', 'large');
+    await visitor.isAt('#data-bucket');
+    await visitor.find({ prefix: '07' });
+    await visitor.choose('keys', '0701');
+    await visitor.isAt('#data-value');
+    await page.reload();
+    await visitor.sees('#data-value pre', 'of 0701');
+    await visitor.isAt('#data-value');
+
+    await visitor.press('#data-value .heading a');
+    await visitor.isAt('#key-result');
+    const partition = await page.textContent('#key-owners a');
+    await visitor.press('#key-owners a');
+    await visitor.isAt('#ring-owners');
+    await page.reload();
+    await visitor.sees('#ring-owners th', new RegExp(`^${partition}$`));
+    await visitor.isAt('#ring-owners');
+
+    await page.goBack();
+    await visitor.sees('#key-content pre', 'of 0701');
+    await page.goBack();
+    await visitor.sees('#data-value pre', 'of 0701');
+    await page.locator('#data-keys [aria-current]').waitFor({ state: 'attached' });
+    await page.goBack();
+    await visitor.isAt('#data-keys a[href$="key=0701"]');
+    assert.equal(await page.inputValue('[name=prefix]'), '07');
+
+    await visitor.visit('overview', { partition: 999 });
+    await visitor.sees('#ring-owners', /^There is no partition 999: use 0 to 63.$/);
+  });
+
+  it('replaces a heading that is selected', async () => {
+    await visitor.visit('data', { type: 'many', bucket: 'b00' });
+    await visitor.sees('#data-bucket-name', 'b00');
+    await visitor.page.locator('#data-bucket-name').selectText();
+    await visitor.visit('data', { type: 'many', bucket: 'b01' });
+    await visitor.sees('#data-bucket-name', 'b01');
+  });
+
+  it('asks for little more than a page of a large bucket', async (t) => {
+    const names = (prefix) => numbered(prefix, 0, 1000).flatMap((key) => [key, 'v']);
+    await cluster.redis(['SELECT', 16], ...numbered('', 0, 11).map((prefix) => ['MSET', ...names(`${prefix}-`)]));
+    await eventually(async () => assert.ok((await (await fetch(new URL('rpc/redis-key-counts', cluster.url))).json())[16] > 10_000));
+    const asked = [];
+    const note = (request) => {
+      const { database, transactions } = request.postDataJSON() ?? {};
+      if (database === '16') asked.push(transactions[0].commands[0].arguments.map((word) => atob(word)).join(' '));
+      if (request.url().includes('/large/range')) asked.push(new URL(request.url()).search);
+    };
+    await visitor.goTo('runbook');
+    visitor.page.on('request', note);
+    t.after(() => visitor.page.off('request', note));
+    await visitor.visit('data', { type: 'many', bucket: 'large' });
+    await visitor.sees('#data-keys', '1 to 50');
+    await visitor.visit('data', { type: 'redis', bucket: '16' });
+    await visitor.sees('#data-buckets tr', /^161\d,\d{3} keys \(estimated\)$/);
+    await visitor.sees('#data-keys', '1 to 50');
+    assert.deepEqual(asked, ['?limit=50', 'SCAN 0 MATCH * COUNT 50']);
+  });
+
+  it("names a quota's bucket, and stops saying that it refuses writes", async () => {
+    await visitor.goTo('overview');
+    await cluster.ringctl('bucket-type', 'update', 'history', '--bytes-max=100');
+    await checkAdvice(cluster, visitor, /run: ringctl bucket-type update history --bytes-max/);
+    await cluster.ringctl('bucket-type', 'update', 'history', '--bucket=orders', '--bytes-max=100');
+    await visitor.sees('#alarms dd', /writes are refused.*bucket "orders"/);
+    await visitor.checkLayout('quota');
+    await cluster.ringctl('bucket-type', 'update', 'history', '--bytes-max=1GB');
+    await cluster.ringctl('bucket-type', 'update', 'history', '--bucket=orders', '--bytes-max=1GB');
+    // The alarm may have cleared before a busy browser has asked.
+    await visitor.page.locator('#alarms [data-key^=quota_low] > dl').waitFor({ state: 'detached' });
+    assert.doesNotMatch(await visitor.page.innerText('main'), /writes are refused/);
+  });
+
+  it('shows the last backup as ringctl does', async () => {
+    await cluster.ringctl('settings', 'set', 'backup_every', '6h');
+    await eventually(async () => {
+      const [, number, rest] = (await cluster.ringctl('status')).stdout.match(/^backup +(number .*) began .* ago(, to .*; one every 6 h)$/m);
+      const shown = await visitor.page.textContent('#health');
+      assert.ok(shown.includes(`Backup ${number} began`) && shown.includes(rest), shown);
+    });
+    await visitor.checkLayout('backup');
   });
 
   it('shows the values of a plot under the pointer', async () => {

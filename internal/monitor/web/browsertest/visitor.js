@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import { chromium } from 'playwright-core';
 import { WITHIN_MS } from './cluster.js';
 
-const TABS_MAX = 100; // more than any view has controls
+const TABS_MAX = 200; // more than any view has controls
+
+export const SCREENS = { phone: { width: 390, height: 720 }, desktop: { width: 1280, height: 900 } };
 
 export const launchBrowser = () => chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium' });
 
@@ -13,7 +15,7 @@ export class Visitor {
   problems = [];
 
   async open(browser, url) {
-    const page = await browser.newPage({ viewport: { width: 1280, height: 900 }, ignoreHTTPSErrors: true });
+    const page = await browser.newPage({ viewport: SCREENS.desktop, ignoreHTTPSErrors: true, timezoneId: 'Europe/Berlin' });
     this.page = page;
     page.setDefaultTimeout(WITHIN_MS);
     page.on('pageerror', (error) => this.problems.push(error.stack));
@@ -70,6 +72,24 @@ export class Visitor {
     await this.page.keyboard.insertText(text);
   }
 
+  /** visit follows a link to a place in the page. */
+  visit(view, fields = {}) {
+    return this.page.goto(new URL(`#${view}?${new URLSearchParams(fields)}`, this.page.url()).href);
+  }
+
+  /** isAt waits until an element has the focus, and begins in the window with room for some lines. */
+  isAt(selector) {
+    return this.page.waitForFunction((wanted) => {
+      const { top, height } = document.activeElement.getBoundingClientRect();
+      return document.activeElement.matches(wanted) && top >= 0 && top + Math.min(height, 150) <= innerHeight;
+    }, selector);
+  }
+
+  /** texts returns the text of each element that a selector finds. */
+  texts(selector) {
+    return this.page.locator(selector).allTextContents();
+  }
+
   goTo(view) {
     return this.press(`nav a[href="#${view}"]`);
   }
@@ -82,14 +102,14 @@ export class Visitor {
 
   /** choose picks a name in a list of the data view: types, buckets or keys. */
   choose(list, name) {
-    return this.press(`#data-${list} >> role=button[name=${JSON.stringify(name)}s]`);
+    return this.press(`#data-${list} >> role=link[name=${JSON.stringify(name)}s]`);
   }
 
   /** browse picks a bucket type in the data view, which it reloads if the type is new. */
   async browse(type) {
     await this.goTo('data');
     await this.sees('#data-types', 'default');
-    if (await this.page.locator(`#data-types [value=${type}]`).count() === 0) await this.press('#data-reload');
+    if (await this.page.locator(`#data-types [data-key=${type}]`).count() === 0) await this.press('#data-reload');
     await this.choose('types', type);
   }
 
@@ -107,11 +127,19 @@ export class Visitor {
 
   /** checkLayout checks the page on a phone and on a desktop, and saves screenshots if SCREENSHOTS names a directory. */
   async checkLayout(name) {
-    for (const width of [390, 1280]) {
-      await this.page.setViewportSize({ width, height: 900 });
+    const earlier = this.page.viewportSize();
+    for (const { width, height } of Object.values(SCREENS)) {
+      await this.page.setViewportSize({ width, height });
       assert.ok(await this.page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is wider than ${width} px`);
+      if (width === SCREENS.phone.width) assert.deepEqual(await this.#smallTargets(), [], `${name} has targets below 44 px`);
       if (process.env.SCREENSHOTS) await this.page.screenshot({ path: join(process.env.SCREENSHOTS, `${name}-${width}.png`), fullPage: true });
     }
+    await this.page.setViewportSize(earlier);
     assert.deepEqual(this.problems, []);
+  }
+
+  #smallTargets() {
+    return this.page.locator('a, button, input, select, summary').evaluateAll((targets) =>
+      targets.filter((target) => target.checkVisibility() && Math.min(target.offsetWidth, target.offsetHeight) < 44).map((target) => target.outerHTML));
   }
 }

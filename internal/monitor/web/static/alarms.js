@@ -22,8 +22,22 @@ const describe = (alarm) =>
   html('article', { class: 'entry', 'data-key': `${alarm.name} ${alarm.member}` },
     html('div', { class: 'heading' },
       html('b', {}, severity(alarm.severity), ` ${alarm.name}: ${alarm.member ?? 'the cluster'}`),
-      html('span', { class: 'muted' },
-        `for ${format.duration(alarm.raisedSeconds)}, seen by ${format.names(alarm.seenBy)}`,
-        alarm.clearing && '; the cause is gone, and the alarm is clearing')),
-    facts([['Measured', prose(alarm.detail)], ['Do first', prose(alarm.action)]]),
+      html('span', { class: 'muted' }, `for ${format.duration(alarm.raisedSeconds)}, seen by ${format.names(alarm.seenBy)}`)),
+    alarm.clearing ? clearing(alarm) : advice(alarm),
     runbookEntry(alarm.name));
+
+/** clearing folds the last measurement of an alarm away, because it no longer holds. */
+const clearing = ({ detail }) => [
+  html('p', {}, 'The cause is gone, and the alarm is clearing.'),
+  html('details', { 'data-key': 'cause' }, html('summary', {}, 'What the cause was'), prose(detail)),
+];
+
+const advice = ({ detail, action, next = {} }) => facts([
+  ['Measured', prose(detail)],
+  ['Do first', prose(action)],
+  ['Next', next.condition && prose(next.condition)],
+  ['Run', next.commands?.map(({ args }) => html('div', {}, html('code', { class: 'command' }, ['ringctl', ...args.map(shellWord)].join(' '))))],
+]);
+
+/** shellWord follows ShellWord of ringctl. */
+const shellWord = (word) => (/^[\w./:=,+@%-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);

@@ -1,77 +1,132 @@
 // Browses the stored data: bucket types, their buckets, keys by prefix or by an index, and values.
 // Listings ask every partition, so this view reads only when a person asks for something.
+import { go, here, href, link, reveal } from './address.js';
 import { estimateSize, findKeys, listBuckets } from './api.js';
 import { byId, html, render } from './dom.js';
 import * as format from './format.js';
 import { KeyReader } from './key.js';
 import { Pager } from './pager.js';
 import { note, problem, table } from './parts.js';
+import { REDIS_TYPE, countRedisKeys, findRedisKeys } from './redis.js';
 import { call } from './rpc.js';
-import { parseName, storedName, storedText } from './stored.js';
+import { formatName, parseName, storedName, storedText } from './stored.js';
 
 const buckets = new Pager(byId('data-buckets'));
 const keys = new Pager(byId('data-keys'));
-const reader = new KeyReader(byId('data-value'));
-const form = byId('data-search');
+const reader = new KeyReader(byId('data-content'));
+const bucketsForm = byId('data-buckets-search');
+const keysForm = byId('data-search');
 
-let types; // undefined until the view is first shown
-let chosen = { bucketType: 'default' }; // and then the bucket and the key
+const SEARCH_FIELDS = ['index', 'match', 'prefix', 'equal', 'from', 'to'];
+
+let types = [];
+/** @type {import('./address.js').Place} */
+let place = {};
+/** listed has the address of each listing that is shown. A listing is read again only when its address changes. */
+let listed = {};
+
+// The places that lead to the present one.
+const typePlace = () => ({ view: 'data', type: place.type, buckets: place.buckets });
+const bucketPlace = () => ({ ...typePlace(), bucket: place.bucket });
+const searchPlace = () => ({ ...place, key: undefined });
 
 export function startDataView() {
-  const onChoice = (id, choose) => byId(id).addEventListener('click', ({ target }) => {
-    const button = target.closest('button[value]');
-    if (button) choose(button.value);
-  });
-  onChoice('data-types', chooseType);
-  onChoice('data-buckets', chooseBucket);
-  onChoice('data-keys', chooseKey);
-  byId('data-reload').addEventListener('click', loadTypes);
-  form.addEventListener('change', showFields);
-  form.addEventListener('submit', (event) => {
+  byId('data-reload').addEventListener('click', () => openDataView(here(), { isNewView: true }));
+  bucketsForm.addEventListener('submit', (event) => {
     event.preventDefault();
-    search();
+    listed.buckets = undefined;
+    go({ ...typePlace(), buckets: bucketsForm.elements.buckets.value || undefined });
+  });
+  keysForm.addEventListener('change', showFields);
+  keysForm.addEventListener('submit', (event) => {
+    event.preventDefault();
+    listed.keys = undefined;
+    const given = SEARCH_FIELDS.map((name) => keysForm.elements[name]).filter((field) => field.value && !field.parentElement.hidden);
+    go({ ...bucketPlace(), ...Object.fromEntries(given.map(({ name, value }) => [name, value])) });
   });
 }
 
-export async function showDataView() {
-  if (!types) await loadTypes();
+/**
+ * openDataView shows a place, and moves to the last thing that its address names.
+ * @param {import('./address.js').Place} wanted
+ */
+export async function openDataView(wanted, { isNewView }) {
+  const mine = { type: 'default', ...wanted };
+  place = mine;
+  if (isNewView) listed = {};
+  if (listed.buckets !== href(typePlace())) {
+    buckets.close();
+    byId('data-bucket').hidden = true;
+    byId('data-value').hidden = true;
+    listed = {};
+    const loaded = await loadTypes();
+    if (place !== mine) return;
+    render(byId('data-types'), loaded);
+    openBuckets();
+  }
+  const keyLeft = byId('data-keys').querySelector('[aria-current]');
+  byId('data-bucket').hidden = place.bucket === undefined;
+  byId('data-value').hidden = place.bucket === undefined || place.key === undefined;
+  buckets.show();
+  if (place.bucket === undefined) {
+    listed.keys = undefined;
+    keys.close();
+    if (wanted.type) reveal(byId('data-type'));
+    return;
+  }
+  const isNewSearch = listed.keys !== href(searchPlace());
+  if (isNewSearch) openKeys();
+  else keys.show();
+  if (place.key !== undefined) openKey();
+  else if (keyLeft && !isNewSearch) reveal(keyLeft);
+  else reveal(byId('data-bucket'));
 }
 
+/** loadTypes returns the table of the bucket types, or says why there is none. */
 async function loadTypes() {
   try {
-    ({ bucketTypes: types } = await call('Admin/ListBucketTypes'));
-    chooseType((chosenType() ?? types[0]).name);
+    ({ bucketTypes: types = [] } = await call('Admin/ListBucketTypes'));
   } catch (error) {
-    if (error.status === 403) types ??= []; // asking again would not help
-    render(byId('data-types'), problem(error));
+    return problem(error);
   }
+  return table(types, { Type: ({ name }) => choice({ view: 'data' }, 'type', name, name), Holds: describeType }, ({ name }) => name);
 }
 
-const chosenType = () => types.find(({ name }) => name === chosen.bucketType);
+/** choice returns a link that adds a field to a place. */
+const choice = (from, field, value, label) =>
+  html('a', { class: 'choice', href: href({ ...from, [field]: value }), 'aria-current': place[field] === value && 'true' }, label);
 
-const choice = (field, value, label) => html('button', { class: 'choice', value, 'aria-pressed': `${chosen[field] === value}` }, label);
+function describeType({ name, data, strict, lastWriteWins, separator, ordered, indexes }) {
+  if (name === REDIS_TYPE) return "Redis' keys, with a bucket for each database";
+  return [
+    data?.replace('DATA_KIND_', '').toLowerCase() ?? 'values',
+    strict && ', strict',
+    lastWriteWins && ', last write wins',
+    ordered && ', ordered',
+    separator && [', separator ', storedText(separator)],
+    indexes && [', indexed by ', storedText(indexes.join(', '))],
+  ];
+}
 
-const describeType = ({ data, strict, lastWriteWins, separator, ordered, indexes }) => [
-  data?.replace('DATA_KIND_', '').toLowerCase() ?? 'values',
-  strict && ', strict',
-  lastWriteWins && ', last write wins',
-  ordered && ', ordered',
-  separator && [', separator ', storedText(separator)],
-  indexes && [', indexed by ', storedText(indexes.join(', '))],
-];
-
-function chooseType(bucketType) {
-  chosen = { bucketType };
-  keys.close();
-  byId('data-bucket').hidden = byId('data-value').hidden = true;
-  render(byId('data-types'), table(types, { Type: ({ name }) => choice('bucketType', name, name), Holds: describeType }, ({ name }) => name));
+function openBuckets() {
+  const from = typePlace();
+  const { type: bucketType, buckets: sought = '' } = from;
+  listed.buckets = href(from);
+  render(byId('data-type-name'), 'Buckets of ', storedText(bucketType));
+  bucketsForm.elements.buckets.value = sought;
   buckets.open({
-    read: ({ cursor }, signal) => listBuckets(bucketType, cursor, signal),
-    show: (rows) => table(rows, { Bucket: ({ bucket }) => choice('bucket', bucket, storedName(bucket)), Size: describeSize }, ({ bucket }) => bucket),
-    empty: 'This type has no bucket that you may list.',
+    async read({ cursor }, signal) {
+      const page = await listBuckets(bucketType, cursor, signal);
+      return { ...page, items: page.items.filter(({ bucket }) => formatName(bucket).toLowerCase().includes(sought.toLowerCase())) };
+    },
+    show: (rows) => table(rows, {
+      Bucket: ({ bucket }) => choice(from, 'bucket', formatName(bucket), storedName(bucket)),
+      Size: describeSize,
+    }, ({ bucket }) => bucket),
+    empty: sought ? 'No bucket matches.' : 'This type has no bucket that you may list.',
     async complete(row, signal) {
       try {
-        row.size ??= await estimateSize({ bucketType, bucket: row.bucket }, signal);
+        row.size ??= await (bucketType === REDIS_TYPE ? countRedisKeys(row.bucket, signal) : estimateSize({ bucketType, bucket: row.bucket }, signal));
       } catch (error) {
         if (!signal.aborted) row.error = error;
       }
@@ -85,52 +140,53 @@ function describeSize({ size, error }) {
   return [format.count(size.keys, 'key'), 'value_bytes' in size && `, ${format.bytes(size.value_bytes)}`, size.estimated && ' (estimated)'];
 }
 
-function chooseBucket(bucket) {
-  chosen = { bucketType: chosen.bucketType, bucket };
-  buckets.show();
-  render(byId('data-bucket-name'), 'Keys of ', storedName(bucket));
-  render(form.elements.index, html('option', { value: '' }, 'key'),
-    chosenType()?.indexes?.map((index) => html('option', { value: index }, `index ${index}`)));
-  form.reset();
+/** fillForm makes the form show the search of the address. */
+function fillForm() {
+  const indexes = types.find(({ name }) => name === place.type)?.indexes ?? [];
+  render(keysForm.elements.index, html('option', { value: '' }, 'key'), indexes.map((index) => html('option', { value: index }, `index ${index}`)));
+  keysForm.reset();
+  for (const name of SEARCH_FIELDS) {
+    if (place[name]) keysForm.elements[name].value = place[name];
+  }
   showFields();
-  search();
-  reveal(byId('data-bucket'));
 }
 
 /** showFields shows the fields of the chosen kind of search. */
 function showFields() {
-  const { index, match } = form.elements;
+  const { index, match } = keysForm.elements;
   const shown = index.value ? ['match', ...(match.value === 'equal' ? ['equal'] : ['from', 'to'])] : ['prefix'];
   if (index.length > 1) shown.push('index');
-  for (const label of form.querySelectorAll('label')) label.hidden = !shown.includes(label.control.name);
+  for (const label of keysForm.querySelectorAll('label')) label.hidden = !shown.includes(label.control.name);
 }
 
-function search() {
-  const place = { bucketType: chosen.bucketType, bucket: chosen.bucket };
-  chosen = place;
-  byId('data-value').hidden = true;
-  const { index, match, prefix, equal, from, to } = Object.fromEntries(new FormData(form));
-  const terms = match === 'equal' ? { equal } : { from: from || undefined, to: to || undefined };
-  const [route, parameters] = index ? ['query', { index, ...terms }] : ['range', { prefix: parseName(prefix) }];
+function openKeys() {
+  const from = searchPlace();
+  const bucket = parseName(from.bucket);
+  listed.keys = href(from);
+  render(byId('data-bucket-up'), link(typePlace(), '‹ Buckets'));
+  render(byId('data-bucket-name'), 'Keys of ', storedName(bucket));
+  byId('data-unordered').hidden = from.type !== REDIS_TYPE;
+  fillForm();
   keys.open({
-    read: (page, signal) => findKeys(place, route, { ...parameters, ...page }, signal),
+    read: (page, signal) => search(from, page, signal),
     show: (items) => table(items, {
-      Key: ({ key }) => choice('key', key, storedName(key)),
-      ...(index && { Term: ({ term }) => storedText(JSON.stringify(term)) }), // quotes tell a text from a number
+      Key: ({ key }) => choice(from, 'key', formatName(key), storedName(key)),
+      ...(from.index && { Term: ({ term }) => storedText(JSON.stringify(term)) }), // quotes tell a text from a number
     }, ({ key }) => key),
     empty: 'No key matches.',
   });
 }
 
-function chooseKey(key) {
-  chosen = { ...chosen, key };
-  keys.show();
-  reader.read(chosen);
-  reveal(byId('data-value'));
+/** search returns a page of the keys that a place lists. */
+function search({ type, bucket, index, match, prefix = '', equal = '', from, to }, page, signal) {
+  const where = { bucketType: type, bucket: parseName(bucket) };
+  if (type === REDIS_TYPE) return findRedisKeys(where.bucket, parseName(prefix), page);
+  if (!index) return findKeys(where, 'range', { prefix: parseName(prefix), ...page }, signal);
+  return findKeys(where, 'query', { index, ...(match === 'range' ? { from, to } : { equal }), ...page }, signal);
 }
 
-/** reveal shows a card, and scrolls to it. On a narrow screen, it is below the others. */
-function reveal(card) {
-  card.hidden = false;
-  card.scrollIntoView({ block: 'nearest' });
+function openKey() {
+  render(byId('data-value-up'), link(searchPlace(), '‹ Keys'));
+  reader.read(place);
+  reveal(byId('data-value'));
 }

@@ -20,8 +20,8 @@ function fill(element, attributes, children) {
 }
 
 /**
- * render gives a parent these children. It keeps the nodes that are there, and so the focus, open entries and selected
- * text. The attribute data-key identifies a child whose position may change. Listeners belong on the parent.
+ * render gives a parent these children. It keeps the nodes that are there, and so the focus, open entries and the selection
+ * of unchanged text. The attribute data-key identifies a child whose position may change. Listeners belong on the parent.
  */
 export function render(parent, ...children) {
   patchChildren(parent, html('div', {}, children));
@@ -44,7 +44,7 @@ function patchChildren(parent, model) {
 
 function patch(node, wanted) {
   if (node.nodeType === Node.TEXT_NODE) {
-    if (node.data !== wanted.data && !isSelected(node)) node.data = wanted.data;
+    if (node.data !== wanted.data) node.data = wanted.data;
     return;
   }
   for (const name of node.getAttributeNames()) {
@@ -55,7 +55,3 @@ function patch(node, wanted) {
   }
   patchChildren(node, wanted);
 }
-
-// Selected text is not updated, except in a live region: that must always tell the present state.
-const isSelected = (node) =>
-  getSelection().type === 'Range' && getSelection().containsNode(node, true) && !node.parentElement.closest('[role=status]');

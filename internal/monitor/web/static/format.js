@@ -8,18 +8,16 @@ export const rate = (value) => `${number(value)}/s`;
 
 export const count = (n, noun) => `${number(n)} ${noun}${n === 1 ? '' : 's'}`;
 
+/** bytes shows a size as ringctl does. */
 export function bytes(value = 0) {
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
-  const power = Math.min(Math.floor(Math.log2(Math.max(value, 1)) / 10), units.length - 1);
-  return `${number(value / 1024 ** power)} ${units[power]}`;
+  if (value < 999.5) return `${Math.round(value)} B`;
+  const prefixes = 'kMGTPE';
+  const power = Math.max(Math.floor(Math.log10(value / 0.99995) / 3), 1); // 999.95 kB is rounded to 1.0 MB
+  return `${(value / 1000 ** power).toFixed(1)} ${prefixes[power - 1]}B`;
 }
 
-/** decimalBytes shows a size in the units that ringctl, alarms and errors use for quotas. */
-export function decimalBytes(value = 0) {
-  const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
-  const power = Math.min(Math.floor(Math.log10(Math.max(value, 1)) / 3), units.length - 1);
-  return `${number(value / 1000 ** power)} ${units[power]}`;
-}
+/** memory shows an amount of memory as ringctl does. */
+export const memory = (value = 0) => `${Math.floor(value / 2 ** 20)} MiB`;
 
 export const latency = (seconds = 0) => (seconds < 1 ? `${number(seconds * 1000)} ms` : `${number(seconds)} s`);
 
@@ -28,8 +26,12 @@ export function duration(seconds = 0) {
   return `${Math.floor(seconds / length)} ${unit}`;
 }
 
-/** time shows a moment in the browser's time zone, as 2026-01-31 23:59:00. */
-export const time = (unixMs) => new Date(Number(unixMs)).toLocaleString('sv');
+const TIME_FIELDS = { year: 'numeric', month: '2-digit', day: '2-digit', hour: '2-digit', minute: '2-digit', second: '2-digit', timeZoneName: 'short' };
+
+/** time shows a moment in the browser's time zone, as 2026-01-31 23:59:00 CET. */
+export const time = (unixMs) => new Date(Number(unixMs)).toLocaleString('sv', TIME_FIELDS);
+
+export const expiry = (unixMs) => (unixMs ? time(unixMs) : 'never');
 
 /** names joins a list of names, and cuts a long one short. */
 export const names = (all = []) => (all.length > 6 ? `${all.slice(0, 5).join(', ')} and ${all.length - 5} more` : all.join(', '));

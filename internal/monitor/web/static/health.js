@@ -1,7 +1,7 @@
 // The summary at the top of every view, and in the title.
 import { byId, html, render } from './dom.js';
 import * as format from './format.js';
-import { note, prose, state } from './parts.js';
+import { note, pageLink, prose, state } from './parts.js';
 import { visible } from './stored.js';
 import { total, totalData } from './totals.js';
 
@@ -16,8 +16,18 @@ export function showHealth(cluster, { error, paused }) {
       html('div', { role: 'status' }, html('h2', {}, state(kind, headline))),
       current && figures(cluster)),
     detail && note(detail),
-    current && remarks(cluster.status),
-    current && backupProblems(cluster.health.backups)));
+    error && otherPages(cluster),
+    current && cluster.health.backups && note(describeBackups(cluster.health.backups)),
+    current && remarks(cluster)));
+}
+
+const PAGES_MAX = 12; // enough to find a member that answers
+
+/** otherPages links to the pages of other members, those first that have answered last time. */
+function otherPages({ members, status }) {
+  const others = members.filter(({ name, state }) => name !== status.self.name && state !== 'gone');
+  const likeliest = others.toSorted((a, b) => Number(!a.report) - Number(!b.report)).slice(0, PAGES_MAX);
+  return html('p', { class: 'controls' }, likeliest.map((member) => pageLink(member, member.name)));
 }
 
 function summarize({ health, status, updatedAt }, error, paused) {
@@ -34,11 +44,12 @@ function summarize({ health, status, updatedAt }, error, paused) {
   const critical = health.alarms?.some((alarm) => alarm.severity === 'SEVERITY_CRITICAL');
   const headline = health.summary.replace(/^./, (first) => first.toUpperCase());
   if (critical) return { kind: 'critical', headline };
-  if (health.well && backupProblems(health.backups)) return { kind: 'warning', headline: 'No alarm, but a problem with backups' };
+  const warnings = warningsOf(status, health).length;
+  if (health.well && warnings > 0) return { kind: 'warning', headline: `No alarm, but ${format.count(warnings, 'warning')}` };
   return { kind: health.well ? 'well' : 'warning', headline };
 }
 
-function figures({ members, status, moves, health: { backups } }) {
+function figures({ members, status, moves }) {
   const reports = members.flatMap(({ report }) => report ?? []);
   const expected = members.filter(({ state }) => state !== 'gone');
   const figure = (label, value) => html('div', {}, html('small', {}, label), html('b', {}, value));
@@ -48,21 +59,32 @@ function figures({ members, status, moves, health: { backups } }) {
     figure('Writes', total(expected, 'writesPerSecond', format.rate)),
     figure('Data', totalData(expected, format.bytes)),
     figure('Moves', format.number(moves.length)),
-    backups && figure('Last backup', backups.last ? `${format.duration(backups.ageSeconds)} ago` : 'none yet'),
     figure('Seen from', status.self.name));
 }
 
-function remarks({ warnings = [], staged = [], stagedReplicas }) {
-  const lines = [...warnings];
+function remarks({ status, health }) {
+  const { staged = [], stagedReplicas } = status;
+  const lines = warningsOf(status, health);
   const changes = [...staged.map(describeChange), ...(stagedReplicas ? [`${stagedReplicas} replicas`] : [])];
   if (changes.length > 0) lines.push(`Staged: ${changes.join('; ')}. \`ringctl plan\` shows what a commit would do.`);
   return lines.length > 0 && html('ul', {}, lines.map((line) => html('li', {}, prose(line))));
 }
 
-/** backupProblems follows backupWarnings of ringctl. */
-function backupProblems({ every = '0s', error, pruneError } = {}) {
-  const lines = [error && `The last backup has failed: ${error}`, pruneError && `Old backups could not be removed: ${pruneError}`].filter(Boolean);
-  return parseFloat(every) > 0 && lines.length > 0 && html('ul', {}, lines.map((line) => html('li', {}, visible(line))));
+/** warningsOf returns the member's warnings, and those that ringctl adds for scheduled backups. */
+function warningsOf({ warnings = [] }, { backups: { every = '0s', error, pruneError } = {} }) {
+  const ofBackups = [error && `the last backup has failed: ${error}`, pruneError && `old backups could not be removed: ${pruneError}`];
+  return [...warnings, ...(Number.parseFloat(every) > 0 ? ofBackups.filter(Boolean) : [])];
+}
+
+/** describeBackups follows printBackups of ringctl. */
+function describeBackups({ last, ageSeconds, every = '0s', runner }) {
+  const seconds = Number.parseFloat(every);
+  return [
+    last ? `Backup number ${last.number} (${last.kind}, ${format.bytes(last.sizeBytes)}) began ${format.duration(ageSeconds)} ago` : 'No backup yet',
+    last?.place && [', to ', visible(last.place)],
+    seconds > 0 ? `; one every ${format.duration(seconds)}` : '; backup_every is 0, so none is scheduled',
+    runner && `; ${runner} is making one`,
+  ];
 }
 
 function describeChange({ member, action, weight, zone }) {

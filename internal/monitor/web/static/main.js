@@ -1,11 +1,12 @@
 // Starts the page, shows the view that the address names, and keeps it up to date.
+import { go, here } from './address.js';
 import { showAlarms } from './alarms.js';
 import { Cluster } from './cluster.js';
-import { showDataView, startDataView } from './data.js';
+import { openDataView, startDataView } from './data.js';
 import { byId } from './dom.js';
 import { refreshEvents } from './events.js';
 import { showHealth } from './health.js';
-import { startKeyView } from './key.js';
+import { openKeyView, startKeyView } from './key.js';
 import { needsLogin, startLogin } from './login.js';
 import { showMembers } from './members.js';
 import { showMoves } from './moves.js';
@@ -22,8 +23,15 @@ const ring = new RingView(cluster);
 const poller = new Poller(refresh);
 const live = { paused: false, error: null };
 
-// The function that updates each view. It runs only while its view is shown.
-const VIEWS = { overview: showOverview, top: refreshTop, events: refreshEvents, data: showDataView, key() {}, runbook() {} };
+// A view's open shows the place that an address names. Its refresh runs again and again while the view is shown.
+const VIEWS = {
+  overview: { open: openOverview, refresh: showOverview },
+  top: { refresh: refreshTop },
+  events: { refresh: refreshEvents },
+  data: { open: openDataView },
+  key: { open: openKeyView },
+  runbook: {},
+};
 let view;
 let viewChanged = false; // a person's choice takes effect even while the page is paused
 
@@ -32,7 +40,7 @@ async function refresh() {
   if (!live.paused) await refreshCluster();
   if (needsLogin() || (live.paused && !viewChanged)) return;
   viewChanged = false;
-  await VIEWS[view]();
+  await VIEWS[view].refresh?.();
 }
 
 async function refreshCluster() {
@@ -46,21 +54,33 @@ async function refreshCluster() {
   if (!needsLogin()) showHealth(cluster, live);
 }
 
+function openOverview(place) {
+  ring.open(place);
+  showOverview();
+}
+
 function showOverview() {
   if (!cluster.status) return;
   showAlarms(cluster);
-  ring.show();
   showPlots(cluster);
   showMoves(cluster);
   showSites(cluster);
   showMembers(cluster);
+  ring.show(); // last, because it may scroll
 }
 
-function changeView() {
-  const name = location.hash.slice(1);
-  view = Object.hasOwn(VIEWS, name) ? name : 'overview';
+function openAddress() {
+  const place = here();
+  const earlier = view;
+  view = Object.hasOwn(VIEWS, place.view) ? place.view : 'overview';
   for (const section of document.querySelectorAll('[data-view]')) section.hidden = section.dataset.view !== view;
   for (const link of document.querySelectorAll('nav a')) link.ariaCurrent = link.hash === `#${view}` ? 'page' : null;
+  if (view !== earlier) scrollTo(0, 0);
+  if (!needsLogin()) VIEWS[view].open?.(place, { isNewView: view !== earlier });
+  if (view !== earlier) refreshView();
+}
+
+function refreshView() {
   viewChanged = true;
   poller.now();
 }
@@ -76,14 +96,21 @@ startTheme();
 startPlots();
 startDataView();
 startKeyView();
-startLogin(() => poller.now());
+startLogin(() => {
+  view = undefined; // nothing of it could be read before
+  openAddress();
+});
 byId('pause').addEventListener('click', togglePause);
 byId('members-sought').addEventListener('input', () => showMembers(cluster));
-byId('top-order').addEventListener('change', changeView);
-byId('events-level').addEventListener('change', changeView);
+byId('top-order').addEventListener('change', refreshView);
+byId('events-level').addEventListener('change', refreshView);
 document.addEventListener('visibilitychange', () => {
   if (document.hidden && !needsLogin()) showHealth(cluster, live); // a hidden tab must not keep "All is well" as its title
 });
-addEventListener('hashchange', changeView);
+document.addEventListener('click', ({ target }) => {
+  if (target.closest('a')?.href === location.href) go(here()); // the browser does nothing for such a link
+});
+history.scrollRestoration = 'manual'; // each view scrolls to what its address names
+addEventListener('hashchange', openAddress);
 showHealth(cluster, live);
-changeView();
+openAddress();

@@ -2,7 +2,7 @@
 import { SMALL_MAX, zoneOf } from './cluster.js';
 import { byId, html, render } from './dom.js';
 import * as format from './format.js';
-import { note, state, swatch, table } from './parts.js';
+import { note, pageLink, state, swatch, table } from './parts.js';
 
 const lines = (first, second) => [first, html('small', {}, second)];
 
@@ -24,6 +24,7 @@ function condition(member) {
 
 const COLUMNS = {
   Member: ({ name, colour, report }) => lines([swatch(colour), html('b', {}, name)], report?.version),
+  Address: (member) => lines(member.grpcAddress, pageLink(member, 'its page')),
   State: condition,
   Zone: ({ zone }) => zone ?? '–',
   Slots: ({ slots, role }) => (role === 'gateway' ? role : format.number(slots)),
@@ -35,7 +36,7 @@ const COLUMNS = {
   'Write p99': measured((now) => percentiles(now.writeP50Seconds, now.writeP99Seconds)),
   'Disk commit': measured((now) => (now.commitSeconds ? format.latency(now.commitSeconds) : '–')),
   Processor: measured((now, { cores }) => lines(format.number(now.coresUsed), `of ${format.count(cores, 'core')}`)),
-  Memory: measured((now, { memoryLimitBytes }) => lines(format.bytes(now.memoryBytes), `of ${format.bytes(memoryLimitBytes)}`)),
+  Memory: measured((now, { memoryLimitBytes }) => lines(format.memory(now.memoryBytes), `of ${format.memory(memoryLimitBytes)}`)),
   Disk: measured((now) => lines(format.bytes(now.storeBytes), `${format.bytes(now.diskFreeBytes)} free`)),
   Hints: measured((now) => format.bytes(now.hintBytes)),
 };

@@ -2,7 +2,7 @@ import { html, render } from './dom.js';
 import * as format from './format.js';
 import { note, problem } from './parts.js';
 
-const PAGE_ITEMS = 20;
+const PAGE_ITEMS = 50;
 const REQUESTS_MAX = 10; // for one click; where many keys were deleted, many answers in a row are empty
 
 /** Pager shows a listing in an element, one page at a time. It keeps the items that it has read, to turn back. */

@@ -21,6 +21,10 @@ export const note = (...words) => html('p', { class: 'muted' }, words);
 
 export const problem = (error) => html('p', { role: 'alert' }, state('critical', visible(error.message)));
 
+/** pageLink returns a link to the present place on a member's page, unless the member serves none. */
+export const pageLink = ({ httpAddress }, words) =>
+  Boolean(httpAddress) && html('a', { href: `${location.protocol}//${httpAddress}/ui/${location.hash}` }, words);
+
 export function unanswered(members = []) {
   const lines = members.length > 3
     ? [`${names(members.map(({ member }) => member))} did not answer`]

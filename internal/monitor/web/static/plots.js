@@ -7,7 +7,7 @@ import { facts, swatch } from './parts.js';
 // Each plot shows the sum of some fields of a Point. Its axis reaches at least to the unit's least.
 const RATE = { label: format.rate, least: 1 };
 const TIME = { label: format.latency, least: 0.001 };
-const SIZE = { label: format.bytes, least: 1024, binary: true };
+const SIZE = { label: format.bytes, least: 1000 };
 const PLOTS = [
   ['Reads', RATE, 'readsPerSecond'],
   ['Writes', RATE, 'writesPerSecond'],
@@ -16,7 +16,7 @@ const PLOTS = [
   ['Write latency, p99', TIME, 'writeP99Seconds'],
   ['Disk commit time', TIME, 'commitSeconds'],
   ['Processor, in cores', { label: format.number, least: 0.1 }, 'coresUsed'],
-  ['Memory', SIZE, 'memoryBytes'],
+  ['Memory', { label: format.memory, least: 2 ** 21, binary: true }, 'memoryBytes'],
   ['Free disk space', SIZE, 'diskFreeBytes'],
   ['Data', SIZE, 'dataBytes'],
   ['Hints', SIZE, 'hintBytes'],

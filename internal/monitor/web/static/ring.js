@@ -1,10 +1,11 @@
 // The picture of the ring, its legend, and the owners of the chosen partition.
+import { href, reveal } from './address.js';
 import { markPath, outlinePath, partitionAt, slotPath, slotWidth, stride } from './arcs.js';
 import { zoneOf } from './cluster.js';
 import { Copies } from './copies.js';
 import { byId, html, render, svg } from './dom.js';
 import * as format from './format.js';
-import { colour, note, prose, state, swatch, table } from './parts.js';
+import { colour, note, problem, prose, state, swatch, table } from './parts.js';
 import { atLeast } from './totals.js';
 
 // The marks, from the innermost track on. Each name is a field of Copies and a class in style.css.
@@ -18,10 +19,14 @@ export class RingView {
   #cluster;
   #highlighted = null;
   #drawn = {};
+  #partition = '0'; // as in the address, so it may be no partition
+  #isToBeRevealed = false;
 
   constructor(cluster) {
     this.#cluster = cluster;
-    byId('ring-partition').addEventListener('input', () => this.show());
+    byId('ring-partition').addEventListener('input', ({ target }) => {
+      if (target.value) this.#choose(target.value);
+    });
     byId('ring-colour').addEventListener('change', () => this.#highlight(null));
     byId('ring-legend').addEventListener('click', ({ target }) => {
       const name = target.closest('button')?.value;
@@ -31,8 +36,22 @@ export class RingView {
       if (!cluster.ring) return;
       const { x, y, width, height } = byId('ring').getBoundingClientRect();
       byId('ring-partition').value = partitionAt(cluster.ring, clientX - x - width / 2, clientY - y - height / 2);
-      this.show();
+      this.#choose(byId('ring-partition').value);
     });
+  }
+
+  /** open chooses the partition of an address. The next call of show moves to its owners. */
+  open({ partition }) {
+    this.#partition = partition ?? '0';
+    this.#isToBeRevealed = partition !== undefined;
+    byId('ring-partition').value = this.#partition;
+  }
+
+  /** #choose replaces the address, so that Back need not undo each typed digit. */
+  #choose(partition) {
+    this.#partition = partition;
+    history.replaceState(null, '', href({ view: 'overview', partition }));
+    if (this.#cluster.status) this.show();
   }
 
   show() {
@@ -42,15 +61,18 @@ export class RingView {
       return;
     }
     if (!this.#drawn.ring && this.#cluster.isLarge) byId('ring-colour').value = 'zone';
-    const input = byId('ring-partition');
-    input.max = ring.partitions - 1;
-    const chosen = Math.min(Math.max(Math.floor(input.value), 0), ring.partitions - 1);
+    byId('ring-partition').max = ring.partitions - 1;
+    const chosen = Number(this.#partition);
+    const exists = /^\d+$/.test(this.#partition) && chosen < ring.partitions;
     const copies = new Copies(this.#cluster);
     const groups = this.#groups();
     this.#showSlots(ring, groups);
     this.#showLegend(groups, copies);
-    showMarks(ring, copies, chosen);
-    showOwners(ring, copies, chosen);
+    showMarks(ring, copies, exists && outlinePath(ring, chosen));
+    if (exists) showOwners(ring, copies, chosen);
+    else render(byId('ring-owners'), problem({ message: `There is no partition ${this.#partition}: use 0 to ${ring.partitions - 1}.` }));
+    if (this.#isToBeRevealed) reveal(byId('ring-owners'));
+    this.#isToBeRevealed = false;
   }
 
   #highlight(name) {
@@ -94,10 +116,10 @@ export class RingView {
   }
 }
 
-function showMarks(ring, copies, chosen) {
+function showMarks(ring, copies, outline) {
   render(byId('ring-marks'),
     MARKS.map(({ name, shape }, track) => svg('path', { class: `mark ${name}`, d: markPath(ring, copies[name], track, shape) })),
-    svg('path', { class: 'chosen', d: outlinePath(ring, chosen) }),
+    svg('path', { class: 'chosen', d: outline }),
     svg('text', { class: 'count', y: -8 }, format.number(ring.partitions)),
     svg('text', { y: 12 }, 'partitions'),
     svg('text', { y: 30 }, 'slot 0 outermost'),

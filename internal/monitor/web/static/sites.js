@@ -32,7 +32,8 @@ function flowsOf(site, type) {
 }
 
 /** stateOf follows Flow.State of the Go package linkstatus. */
-function stateOf({ cells, cellsConnected = 0 }, { cellsFailing, cellsCopied = 0, firstCopy, keysDiffering }) {
+function stateOf({ cells, cellsConnected = 0, diverged }, { cellsFailing, cellsCopied = 0, firstCopy, keysDiffering, diverged: flowDiverged }) {
+  if (diverged || (cellsFailing && flowDiverged)) return { kind: 'critical', words: 'stopped' };
   if (cellsConnected < cells) return { kind: 'warning', words: 'down' };
   if (cellsFailing) return { kind: 'warning', words: 'failing' };
   if (!firstCopy && cellsCopied === cells && Number(keysDiffering)) return { kind: 'warning', words: `following, keys differ: ${keysDiffering}` };

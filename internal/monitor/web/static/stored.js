@@ -2,7 +2,16 @@
 import { html } from './dom.js';
 
 // These characters are invisible, or change the order of their neighbours.
-const INVISIBLE = /([\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}])/u;
+const CONTROLS = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]/u.source;
+// Some of them belong to emoji and to scripts such as Persian: selectors of variants and, except after ASCII, joiners,
+// marks of direction and the tags of flags.
+const SPELLING = /\p{Variation_Selector}|(?<=\P{ASCII})[\p{Join_Control}\u200e\u200f\u061c\u{e0020}-\u{e007f}]/u.source;
+const INVISIBLE = `(?!${SPELLING})${CONTROLS}`;
+const TRAILING_SPACES = '(?<! ) +(?=\\r?\\n|$)';
+
+const MARKED_IN_NAMES = new RegExp(`(${INVISIBLE}|${TRAILING_SPACES})`, 'u');
+const MARKED_IN_VALUES = new RegExp(`((?!\\t|\\r?\\n)${INVISIBLE}|${TRAILING_SPACES})`, 'u');
+const ESCAPED_IN_TYPING = new RegExp(`${INVISIBLE}|\\\\(?=x[0-9a-fA-F]{2})`, 'gu');
 
 const utf8 = (text) => [...new TextEncoder().encode(text)];
 const hex = (byte) => byte.toString(16).padStart(2, '0');
@@ -25,10 +34,10 @@ function decode(bytes) {
   }
 }
 
-/** visible shows a text with its invisible characters as escapes, except those in kept. */
-export const visible = (text = '', kept = '') =>
-  text.split(INVISIBLE).map((part, i) =>
-    (i % 2 && !kept.includes(part) ? html('span', { class: 'escape' }, escapeCharacter(part)) : part));
+const mark = (part) => (part[0] === ' ' ? html('span', { class: 'spaces' }, part) : html('span', { class: 'escape' }, escapeCharacter(part)));
+
+/** visible shows a text with its invisible characters as escapes, and marks the spaces at the end of a line. */
+export const visible = (text = '', marked = MARKED_IN_NAMES) => text.split(marked).map((part, i) => (i % 2 ? mark(part) : part));
 
 export const storedText = (text) => html('span', { class: 'stored' }, visible(text));
 
@@ -36,30 +45,51 @@ export const storedText = (text) => html('span', { class: 'stored' }, visible(te
 export function formatName(base64 = '') {
   const bytes = fromBase64(base64);
   const text = decode(bytes);
-  if (text !== null) return text.replaceAll('\\', '\\\\').replace(new RegExp(INVISIBLE, 'gu'), escapeCharacter);
+  if (text !== null) return text.replace(ESCAPED_IN_TYPING, escapeCharacter);
   return [...bytes].map((byte) => (byte > 31 && byte < 127 && byte !== 92 ? String.fromCharCode(byte) : escapeByte(byte))).join('');
 }
 
-/** parseName returns the bytes of a typed name in base64. */
-export function parseName(typed) {
-  const unescape = (escape) => (escape === '\\\\' ? 92 : parseInt(escape.slice(2), 16));
-  return toBase64(typed.split(/(\\\\|\\x[0-9a-fA-F]{2})/).flatMap((part, i) => (i % 2 ? unescape(part) : utf8(part))));
+/** parseName returns the bytes of a typed name in base64. Only a backslash that begins an escape such as \xff is special. */
+export const parseName = (typed) =>
+  toBase64(typed.split(/\\x([0-9a-fA-F]{2})/).flatMap((part, i) => (i % 2 ? Number.parseInt(part, 16) : utf8(part))));
+
+/** storedBytes shows bytes as text. If they are not UTF-8, those outside ASCII are escapes. */
+function storedBytes(base64, marked) {
+  if (base64 === '') return html('span', { class: 'muted' }, '(empty)');
+  const text = decode(fromBase64(base64));
+  const escaped = () => atob(base64).split(/([^ -~])/).map((part, i) => (i % 2 ? html('span', { class: 'escape' }, escapeByte(part.charCodeAt(0))) : part));
+  return html('span', { class: 'stored' }, text === null ? escaped() : visible(text, marked));
 }
 
-export const storedName = (base64) => storedText(formatName(base64));
+export const storedName = (base64 = '') => storedBytes(base64, MARKED_IN_NAMES);
 
-const SHOWN_BYTES_MAX = 64 << 10; // more would make the page slow
+const CELL_BASE64_MAX = 1000; // a longer value gets a box that scrolls
 
-/** storedValue shows the beginning of a value: as text if it is text, and otherwise in hex. */
+/** storedCell shows a value in a table. */
+export const storedCell = (base64 = '') => (base64.length > CELL_BASE64_MAX ? storedValue(base64) : storedBytes(base64, MARKED_IN_VALUES));
+
+// A browser takes long to lay out more text. It is a multiple of 3, so that a part ends between two bytes in hex.
+const PART_CHARACTERS = 510_000;
+
+/** partsOf cuts a text into parts, but not within a character or a line's end. */
+function partsOf(text) {
+  const parts = [];
+  for (let at = 0; at < text.length; at += parts.at(-1).length) {
+    const end = at + PART_CHARACTERS;
+    parts.push(text.slice(at, /[\n\udc00-\udfff]/.test(text.charAt(end)) ? end + 1 : end));
+  }
+  return parts;
+}
+
+/** storedValue shows a value: as text if it is text, and otherwise in hex. The further parts of a long one are folded. */
 export function storedValue(base64 = '') {
   const bytes = fromBase64(base64);
   const text = bytes.includes(0) ? null : decode(bytes);
-  const shown = text === null
-    ? [...bytes.subarray(0, SHOWN_BYTES_MAX)].map(hex).join(' ')
-    : visible(text.slice(0, SHOWN_BYTES_MAX), '\n\t');
+  const [first = '', ...further] = partsOf(text ?? Array.from(bytes, hex).join(' '));
+  const box = (part) => html('pre', { tabindex: 0 }, text === null ? part : visible(part, MARKED_IN_VALUES));
   return [
     text === null && html('small', {}, 'Binary, shown in hex'),
-    html('pre', {}, shown),
-    (text ?? bytes).length > SHOWN_BYTES_MAX && html('small', {}, 'This is only the beginning. "ringctl get" prints all of it.'),
+    box(first),
+    further.map((part, i) => html('details', {}, html('summary', {}, `Part ${i + 2} of ${further.length + 1}`), box(part))),
   ];
 }

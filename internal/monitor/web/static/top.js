@@ -1,4 +1,5 @@
 // The busiest users, bucket types, keys, collections, buckets, clients and partitions, and the largest collections.
+import { link } from './address.js';
 import { byId, html, render } from './dom.js';
 import * as format from './format.js';
 import { note, problem, state, table, unanswered } from './parts.js';
@@ -11,7 +12,7 @@ const BUCKET = {
   Bucket: ({ key }) => storedName(key.bucket),
 };
 const KEY = { Key: ({ key, shortened }) => [storedName(key.key), shortened && html('small', {}, 'shortened')] };
-const PARTITION = { Partition: (row) => row.partition ?? 0 };
+const PARTITION = { Partition: ({ partition = 0 }) => link({ view: 'overview', partition }, partition) };
 const COLLECTION = { ...BUCKET, Collection: KEY.Key, ...PARTITION };
 const LOAD = {
   Work: (row) => format.rate(row.workPerSecond),
@@ -24,8 +25,8 @@ const STORED = { Type: (row) => row.bucketType, 'All copies': (row) => `about ${
 const QUOTA = {
   Type: (row) => row.bucketType,
   Buckets: (row) => (row.bucket ? [storedName(row.bucket), row.prefix && html('small', {}, 'prefix')] : 'all'),
-  Used: (row) => format.decimalBytes(row.usedBytes),
-  Quota: (row) => format.decimalBytes(row.bytesMax),
+  Used: (row) => format.bytes(row.usedBytes),
+  Quota: (row) => format.bytes(row.bytesMax),
   Writes: (row) => (Number(row.usedBytes) >= Number(row.bytesMax) ? state('critical', 'Refused') : 'Accepted'),
 };
 const REFUSAL = {
