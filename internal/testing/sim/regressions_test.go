@@ -25,6 +25,7 @@ var regressions = []regression{
 	{workloads: sim.OnlyStrict, seed: 1798633688785468076, situation: []string{"strict: write with unknown outcome was applied"}},
 	{workloads: sim.WithTransactions, seed: 1798672047729933512, situation: []string{"transaction: unknown outcome, and applied"}},
 	{workloads: sim.WithTransactions, seed: 3, situation: []string{"transaction: unknown outcome, and applied"}},
+	{workloads: sim.WithJoints, seed: 1799458793647291101, isAged: true, situation: []string{"transaction: unknown outcome, and applied"}},
 	{workloads: sim.WithFeeds, seed: 1167, situation: []string{"recovery that went back to former owners", "feed: position expired"}},
 	{workloads: sim.WithIndexes, seed: 72, situation: []string{"blocks lost at several members", "drop: name of a deleted type used again"}},
 	{workloads: sim.WithIndexes, seed: 1798733766149168442, situation: []string{"blocks lost at several members", "drop: name of a deleted type used again"}},

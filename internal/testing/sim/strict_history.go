@@ -20,11 +20,8 @@ func (k *strictKey) checkHistory() {
 	}
 	var history []porcupine.Operation
 	var doubtful []modelCall
-	lastRead := make(map[string]time.Time) // when the last read of each value began
-	for _, c := range k.modelCalls() {
-		if value := c.result.value; c.isGet && value != "" {
-			lastRead[value] = latest(lastRead[value], c.began)
-		}
+	calls := k.modelCalls()
+	for _, c := range calls {
 		if c.outcome == unknown {
 			doubtful = append(doubtful, c)
 		} else {
@@ -35,6 +32,7 @@ func (k *strictKey) checkHistory() {
 			})
 		}
 	}
+	ends := deadEndsOf(calls)
 	steps, furthest := 0, begin
 	model := porcupine.NondeterministicModel{
 		Init: func() []any { return []any{modelState{}} },
@@ -46,13 +44,7 @@ func (k *strictKey) checkHistory() {
 			c := input.(modelCall)
 			furthest = latest(furthest, c.began)
 			s := state.(modelState)
-			next := c.stepAmong(doubtful, s)
-			if lastRead[s.value].After(c.until) {
-				// No value is written twice, so a later read rules out that it ends here. The search would
-				// find that only after all orders of the calls in between.
-				next = slices.DeleteFunc(next, func(n any) bool { return n.(modelState).value != s.value })
-			}
-			return next
+			return slices.DeleteFunc(c.stepAmong(doubtful, s), func(next any) bool { return ends.has(s, c, next.(modelState)) })
 		},
 		Equal: func(a, b any) bool { return a == b },
 	}
@@ -64,6 +56,38 @@ func (k *strictKey) checkHistory() {
 	default:
 		k.violate("the history is not linearizable: no order explains the calls up to %v", furthest.Sub(begin))
 	}
+}
+
+// deadEnds knows steps after which no order can succeed. The search would find that out only after all
+// orders of the calls in between. Leaving out steps can't make a wrong history pass.
+type deadEnds struct {
+	// lastRead has the time at which the last read of each value began.
+	lastRead map[string]time.Time
+	// versions has the known versions of the writes that have succeeded, in order.
+	versions []causal.Ballot
+}
+
+func deadEndsOf(calls []modelCall) deadEnds {
+	d := deadEnds{lastRead: make(map[string]time.Time)}
+	for _, c := range calls {
+		if value := c.result.value; c.isGet && value != "" {
+			d.lastRead[value] = latest(d.lastRead[value], c.began)
+		}
+		if !c.isGet && c.outcome == succeeded && c.version != 0 {
+			d.versions = append(d.versions, c.version)
+		}
+	}
+	slices.Sort(d.versions)
+	return d
+}
+
+// has reports whether the step of c from one state to the next is a dead end. No value is written
+// twice, so none may end before its last read. Versions grow, so none may be skipped.
+func (d deadEnds) has(from modelState, c modelCall, to modelState) bool {
+	endsEarly := to.value != from.value && d.lastRead[from.value].After(c.until)
+	lower, _ := slices.BinarySearch(d.versions, to.version)
+	skipsVersion := lower > 0 && d.versions[lower-1] > from.version
+	return endsEarly || skipsVersion
 }
 
 // modelCalls returns the calls that tell something about the key, or may have changed it.
