@@ -41,14 +41,14 @@ type jointWrite struct {
 	mayVote   bool
 	hasRecord bool
 	// begun is the work of the coordinator's first pass, and nil otherwise.
-	begun *beginning
+	begun *jointDraft
 }
 
 // jointWrites has the joint writes that an executor has to attend to.
 type jointWrites struct {
 	lastID uint64
 	// decided has those whose decision is in the open batch, and leaving those that it passes on.
-	decided []decision
+	decided []decidedJoint
 	leaving []Pass
 	// restored has the decided ones from before the member's start, until the event ResumeJoints.
 	restored []*jointWrite
@@ -57,8 +57,8 @@ type jointWrites struct {
 	retryAt time.Time
 }
 
-// decision is a joint write that is decided, with the answer that says so.
-type decision struct {
+// decidedJoint is a joint write that is decided, with the answer that says so.
+type decidedJoint struct {
 	joint  *jointWrite
 	answer Answer
 }
@@ -115,7 +115,7 @@ func (x *Executor) receiveJoint(r Request) bool {
 	switch m := r.Envelope.Message.(type) {
 	case replica.BeginJoint:
 		j := x.newJoint(r, m.Keys)
-		j.begun = newBeginning(m)
+		j.begun = newJointDraft(m)
 		x.visit(j)
 	case replica.JointOffer:
 		x.visit(x.newJoint(r, m.States))
@@ -193,7 +193,7 @@ func (x *Executor) serveJoint(j *jointWrite) error {
 
 // decide begins the second pass, and has the request answered once the decision is durable.
 func (x *Executor) decide(j *jointWrite, answer replica.Message) {
-	x.joints.decided = append(x.joints.decided, decision{j, x.answerTo(&j.request, answer)})
+	x.joints.decided = append(x.joints.decided, decidedJoint{j, x.answerTo(&j.request, answer)})
 	x.beginSecondPass(j)
 }
 

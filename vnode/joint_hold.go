@@ -24,8 +24,8 @@ var (
 	errNotJoinable = replica.Errorf(replica.KindUnavailable, "the key's partition is changing owners")
 )
 
-// beginning is what the coordinator's first pass collects.
-type beginning struct {
+// jointDraft is what the coordinator's first pass collects.
+type jointDraft struct {
 	replica.BeginJoint
 	execution *joint.Execution
 	// isLeftOut marks the transactions whose primary key's vnode refuses their request id.
@@ -33,8 +33,8 @@ type beginning struct {
 	loaded    int // bytes of values
 }
 
-func newBeginning(m replica.BeginJoint) *beginning {
-	return &beginning{
+func newJointDraft(m replica.BeginJoint) *jointDraft {
+	return &jointDraft{
 		BeginJoint: m,
 		execution:  joint.NewExecution(len(m.Keys)),
 		isLeftOut:  make([]bool, len(m.Transactions)),
@@ -140,7 +140,7 @@ func (p *partition) checkOffered(states []replica.JointState) error {
 
 // draftKeys makes some keys of the vnode available to the coordinator's transactions, as far as they can
 // take part. It changes b only if it succeeds.
-func (p *partition) draftKeys(b *beginning, keys []replica.JointState) error {
+func (p *partition) draftKeys(b *jointDraft, keys []replica.JointState) error {
 	if _, isMoving := p.view.Moves[p.id]; isMoving {
 		return errNotJoinable
 	}

@@ -31,25 +31,26 @@ type Recovery struct {
 	// commits says, for each offer, whether it includes the transactions. It is unknown after a restart.
 	commits []bool
 	fences  []causal.Ballot
-	answers [][causal.JointOwners]answer
+	answers [][causal.JointOwners]sideAnswer
 	// isCampaign is true if the fences begin new terms of the coordinator.
 	isCampaign bool
 	// isLastResort is true if an earlier set of answers has allowed nothing but a guess.
 	isLastResort bool
 }
 
-// answer is what one side has said of one key.
-type answer struct {
-	status status
+// sideAnswer is what one side has said of one key.
+type sideAnswer struct {
+	status sideStatus
 	from   ring.MemberID
 	latest causal.Object
 	isHeld bool // see replica.Promise.IsHeld
 }
 
-type status uint8
+// sideStatus says whether a side has answered for a key.
+type sideStatus uint8
 
 const (
-	silent status = iota
+	silent sideStatus = iota
 	answered
 	lost // the owner lacks the key's data, and needs the coordinator to get it back
 )
@@ -80,7 +81,7 @@ func (r *Recovery) fenceLastOffer() {
 	for i := range last {
 		r.fences[i] = register.TermEnd(last[i].Ballots().Accepted)
 	}
-	r.answers = make([][causal.JointOwners]answer, len(last))
+	r.answers = make([][causal.JointOwners]sideAnswer, len(last))
 	r.isCampaign = false
 	r.isLastResort = false
 }
@@ -100,9 +101,9 @@ func (r *Recovery) Answer(key int, s Side, from ring.MemberID, m replica.Promise
 	switch {
 	case err != nil:
 	case m.LacksData && !r.HasAnswer(key, s):
-		r.answers[key][s] = answer{status: lost, latest: latest} // its marks still count
+		r.answers[key][s] = sideAnswer{status: lost, latest: latest} // its marks still count
 	case !m.LacksData && latest.IsRegister():
-		r.answers[key][s] = answer{status: answered, from: from, latest: latest, isHeld: m.IsHeld}
+		r.answers[key][s] = sideAnswer{status: answered, from: from, latest: latest, isHeld: m.IsHeld}
 	}
 }
 
@@ -201,7 +202,7 @@ func (r *Recovery) guess(marked int) Verdict {
 func (r *Recovery) marked() int {
 	for n, states := range slices.Backward(r.offered) {
 		for i := range states {
-			hasMark := func(a answer) bool { return register.HasMark(a.latest, states[i].Ballots().Accepted) }
+			hasMark := func(a sideAnswer) bool { return register.HasMark(a.latest, states[i].Ballots().Accepted) }
 			if slices.ContainsFunc(r.answers[i][:], hasMark) {
 				return n
 			}
@@ -211,7 +212,7 @@ func (r *Recovery) marked() int {
 }
 
 // count returns for how many keys a side has the given status.
-func (r *Recovery) count(s Side, status status) (keys int) {
+func (r *Recovery) count(s Side, status sideStatus) (keys int) {
 	for i := range r.answers {
 		if r.answers[i][s].status == status {
 			keys++
