@@ -63,7 +63,8 @@ type ListCell struct {
 	Incarnation uint64
 	From        Key
 	Limit       int
-	// ValuesOnly leaves out tombstones, which sites forget at different times. Only a verification sets it.
+	// ValuesOnly leaves out tombstones and expired siblings, which sites forget at different times. Only a
+	// verification sets it.
 	ValuesOnly bool
 	// Unless is the ListCellAnswer.Digest of the same page at the other site, or 0. If the digests
 	// match, the answer omits the entries.

@@ -132,7 +132,10 @@ func (p *partition) listCell(m replica.ListCell) error {
 		if len(answer.Entries) == limit {
 			return false
 		}
-		version := siblingsVersion(s.Object, m.ValuesOnly)
+		if m.ValuesOnly {
+			s.Object = comparedValues(s.Object, p.view.TimeOfDay.UnixMilli())
+		}
+		version := siblingsVersion(s.Object)
 		answer.Entries = append(answer.Entries, replica.Entry{Key: s.Key, Version: version})
 		add(s.Key, version)
 		return true
@@ -155,9 +158,15 @@ func (p *partition) listCell(m replica.ListCell) error {
 // siblingsVersion returns a hash of the dots of o's siblings. It leaves out the context, which may
 // rightly differ between sites: one of them may have forgotten a deletion before the key was
 // written again.
-func siblingsVersion(o causal.Object, valuesOnly bool) uint64 {
-	if valuesOnly {
-		o = o.WithoutTombstones()
+func siblingsVersion(o causal.Object) uint64 { return causal.Object{Siblings: o.Siblings}.Digest() }
+
+// comparedValues returns o without the siblings that each site removes in its own time: tombstones, and
+// expired values beside others, which a purge deletes.
+func comparedValues(o causal.Object, now int64) causal.Object {
+	o = o.WithoutTombstones()
+	unexpired := slices.DeleteFunc(slices.Clone(o.Siblings), func(s causal.Sibling) bool { return s.Expired(now) })
+	if len(unexpired) > 0 {
+		o.Siblings = unexpired
 	}
-	return causal.Object{Siblings: o.Siblings}.Digest()
+	return o
 }

@@ -60,7 +60,7 @@ func (p *partition) exportRange(m replica.ExportRange) error {
 			return false
 		}
 		held[s.Key] = true
-		if !equal[replica.Entry{Key: s.Key, Version: siblingsVersion(s.Object, false)}] {
+		if !equal[replica.Entry{Key: s.Key, Version: siblingsVersion(s.Object)}] {
 			differing = append(differing, s)
 			room -= len(s.Key.Key) + max(len(s.Encoded), replica.SizeOf(s.Object).Bytes)
 		}

@@ -59,7 +59,7 @@ func (p *partition) revert(m replica.Revert) error {
 		if err != nil {
 			return err
 		}
-		wasListed := listed[replica.Entry{Key: s.Key, Version: siblingsVersion(s.Object, false)}]
+		wasListed := listed[replica.Entry{Key: s.Key, Version: siblingsVersion(s.Object)}]
 		d, diverges := p.divergence(s, theirs, c.vectorOf(m.Known, item.Key), c.vectorOf(m.Held, item.Key), wasListed)
 		if !diverges {
 			continue
