@@ -162,6 +162,9 @@ type ExpiredAnswer struct {
 	Contexts []causal.Vector
 	// Largest is the size in bytes of the largest of these objects.
 	Largest int
+	// FirstKept is the earliest expiry among the page's keys that have to wait for a linked site, in Unix
+	// milliseconds. It is 0 if there are none.
+	FirstKept int64
 	// Next is the cursor for the next page, or empty after the last one. A page before the last may have no keys.
 	Next string
 }

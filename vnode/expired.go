@@ -30,8 +30,12 @@ func (p *partition) expired(m replica.Expired) error {
 		}
 		left--
 		parsed, millis, err := storage.ParseExpiryKey(key)
-		if err == nil && p.view.MaySweep(records.KeyOf(parsed).Type, millis) {
+		switch {
+		case err != nil:
+		case p.view.MaySweep(records.KeyOf(parsed).Type, millis):
 			notes = append(notes, note{records.KeyOf(parsed), millis})
+		case answer.FirstKept == 0: // the keys are in the order of their expiries
+			answer.FirstKept = millis
 		}
 		return true
 	}); err != nil {

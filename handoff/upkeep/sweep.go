@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -25,8 +26,9 @@ type expirySweepState struct {
 // Sweep is an event: the machine deletes the expired keys of all partitions that the member owns,
 // beside its regular sweeps.
 type Sweep struct {
-	// The field Then is a callback that learns whether no expired key was left behind.
-	Then func(isComplete bool)
+	// The field Then is a callback. If isComplete is set, all keys that had expired by upTo are deleted. That
+	// is the time of the sweep, unless expired keys wait for a linked site.
+	Then func(upTo time.Time, isComplete bool)
 }
 
 func (Sweep) event() {}
@@ -77,7 +79,7 @@ func (m *Machine) startSweep() {
 	if s.unfinishedSince.IsZero() {
 		s.unfinishedSince = m.now
 	}
-	m.sweepPartitions(by, m.sweeps, func(isComplete bool) {
+	m.sweepPartitions(by, m.sweeps, func(_ time.Time, isComplete bool) {
 		s.running = false
 		if isComplete {
 			s.unfinishedSince = time.Time{}
@@ -93,7 +95,7 @@ func (m *Machine) startSweep() {
 func (m *Machine) sweepOwned(e Sweep) {
 	by, known := m.look.ExpiredBy()
 	if !known {
-		e.Then(false)
+		e.Then(by, false)
 		return
 	}
 	owns := func(p ring.PartitionID) bool { return slices.Contains(m.ring().Owners(p), m.config.Self) }
@@ -101,7 +103,9 @@ func (m *Machine) sweepOwned(e Sweep) {
 }
 
 // sweepPartitions deletes the keys that have expired by the given time, in the selected partitions.
-func (m *Machine) sweepPartitions(by time.Time, selects func(ring.PartitionID) bool, then func(isComplete bool)) {
+// The callback then is like Sweep.Then.
+func (m *Machine) sweepPartitions(by time.Time, selects func(ring.PartitionID) bool, then func(time.Time, bool)) {
+	upTo := by
 	isComplete := true
 	each(1, partitions(m.ring()), func(p ring.PartitionID, done func()) {
 		if !selects(p) {
@@ -111,10 +115,13 @@ func (m *Machine) sweepPartitions(by time.Time, selects func(ring.PartitionID) b
 		s := &partitionExpirySweep{partition: p, question: replica.Expired{By: by, Limit: m.config.Pages.Sweep}}
 		s.then = func() {
 			isComplete = isComplete && !s.hasFailed
+			if s.firstKept != 0 && s.firstKept <= upTo.UnixMilli() {
+				upTo = time.UnixMilli(s.firstKept - 1)
+			}
 			done()
 		}
 		m.advanceSweep(s)
-	}, func() { then(isComplete) })
+	}, func() { then(upTo, isComplete) })
 }
 
 // sweeps reports whether this member deletes the expired values of p. That is the job of the first
@@ -138,6 +145,8 @@ type partitionExpirySweep struct {
 	isListing bool // a page request is in flight
 	isOver    bool // no further page is asked for
 	hasFailed bool // expired keys were left behind
+	// firstKept is the first replica.ExpiredAnswer.FirstKept that is not 0.
+	firstKept int64
 	// waiting holds the deletions from the last page that have not started. The field largest is the
 	// size of that page's largest object, and serves as the size estimate for each.
 	waiting []replica.Write
@@ -179,6 +188,7 @@ func (m *Machine) listExpired(s *partitionExpirySweep) {
 		if !ok {
 			s.hasFailed = true
 		}
+		s.firstKept = cmp.Or(s.firstKept, a.FirstKept)
 		s.isListing = false
 		s.isOver = a.Next == ""
 		s.question.From = a.Next

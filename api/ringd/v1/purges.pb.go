@@ -143,6 +143,7 @@ type DescribePurgeResponse struct {
 	// completed is how many purges the member has completed.
 	Completed uint64 `protobuf:"varint,1,opt,name=completed,proto3" json:"completed,omitempty"`
 	// purged_up_to_unix_ms is when the last of them began, or 0. What was deleted, overwritten or expired by then is gone.
+	// It is earlier if expired values had to wait for a linked site.
 	PurgedUpToUnixMs int64 `protobuf:"varint,2,opt,name=purged_up_to_unix_ms,json=purgedUpToUnixMs,proto3" json:"purged_up_to_unix_ms,omitempty"`
 	// pending says that a purge is in progress, or was asked for. The further fields are about that one.
 	Pending bool `protobuf:"varint,3,opt,name=pending,proto3" json:"pending,omitempty"`

@@ -17,7 +17,7 @@ type Disk struct {
 // Purge describes a member's purges, which remove old values from its files.
 type Purge struct {
 	Completed uint64
-	// UpToMillis is when the last complete purge began, in Unix milliseconds, or 0. Age is the time since
+	// UpToMillis is the time up to which the member is purged, in Unix milliseconds, or 0. Age is the time since
 	// then or, without a purge, since the member could first have begun one.
 	UpToMillis int64
 	Age        time.Duration

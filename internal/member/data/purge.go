@@ -70,15 +70,19 @@ type purgeRecord struct {
 	// Completed counts the complete purges. An operator waits for it to reach Wanted.
 	Completed uint64 `json:"completed"`
 	Wanted    uint64 `json:"wanted"`
-	// UpTo is when the last complete purge began. At first, it is when the record was made.
-	UpTo time.Time `json:"up_to"`
-	// Began is when the purge in progress began, or zero. State is its progress in the store.
-	Began time.Time              `json:"began,omitzero"`
-	State pebblestore.PurgeState `json:"state,omitzero"`
+	// UpTo is the time up to which the last complete purge has erased. LastBegan is when the last purge
+	// began that has ended. At first, both are when the record was made.
+	UpTo      time.Time `json:"up_to"`
+	LastBegan time.Time `json:"last_began"`
+	// Began is when the purge in progress began, or zero. NextUpTo is what it will make of UpTo, and State
+	// is its progress in the store.
+	Began    time.Time              `json:"began,omitzero"`
+	NextUpTo time.Time              `json:"next_up_to,omitzero"`
+	State    pebblestore.PurgeState `json:"state,omitzero"`
 	// Unreached names the members that the latest purge could not reach. Such a *partial* purge may have
-	// missed deletions, so it is repeated, and is not complete. PartialAt is when it began, once it has ended.
-	Unreached string    `json:"unreached,omitempty"`
-	PartialAt time.Time `json:"partial_at,omitzero"`
+	// missed deletions, so it is repeated, and is not complete. IsPartial is set once it has ended.
+	Unreached string `json:"unreached,omitempty"`
+	IsPartial bool   `json:"is_partial,omitempty"`
 }
 
 // purger removes old values from the store's files, which Pebble does only where writes cause
@@ -152,7 +156,7 @@ func (p *purger) ask() (number uint64, _ error) {
 			number++
 		}
 		r.Wanted = max(r.Wanted, number)
-		r.PartialAt = time.Time{}
+		r.IsPartial = false
 	})
 	return number, err
 }
@@ -169,7 +173,7 @@ func (p *purger) status() reports.Purge {
 	if progress := p.progress.Load(); progress != nil {
 		s.IsPending = true
 		s.Progress = *progress
-	} else if !r.PartialAt.IsZero() {
+	} else if r.IsPartial {
 		s.Obstacle = "it may have missed deletions, because it can't reach " + r.Unreached
 	}
 	if obstacle := p.obstacle.Load(); obstacle != nil {
@@ -183,7 +187,10 @@ func (p *purger) run(ctx context.Context, m Maintenance) {
 	p.maintenance = m
 	p.share = 1 - rand.Float64()/10
 	if p.record.Load().UpTo.IsZero() {
-		_ = p.update(func(r *purgeRecord) { r.UpTo = clock.Now() })
+		_ = p.update(func(r *purgeRecord) {
+			r.UpTo = clock.Now()
+			r.LastBegan = r.UpTo
+		})
 	}
 	var pause time.Duration
 	worthCheckedAt := clock.Now()
@@ -206,13 +213,12 @@ func (p *purger) run(ctx context.Context, m Maintenance) {
 
 func (p *purger) isDue() bool {
 	r, every := p.record.Load(), p.settings().PurgeEvery
-	last, isWanted := r.UpTo, r.Wanted > r.Completed
-	if !r.PartialAt.IsZero() {
-		last = r.PartialAt
+	isWanted := r.Wanted > r.Completed
+	if r.IsPartial {
 		isWanted = len(p.maintenance.Unreached()) == 0
 	}
 	// A time far in the future comes from a wrong clock, and must not put off the purge.
-	isScheduled := every > 0 && clock.Now().Sub(last).Abs().Seconds() >= p.share*every.Seconds()
+	isScheduled := every > 0 && clock.Now().Sub(r.LastBegan).Abs().Seconds() >= p.share*every.Seconds()
 	return isScheduled || isWanted || !r.Began.IsZero()
 }
 
@@ -224,12 +230,14 @@ func (p *purger) purgeIfDue(ctx context.Context) error {
 	p.progress.Store(new(0.0))
 	defer p.progress.Store(nil)
 	if p.record.Load().Began.IsZero() {
+		began := clock.Now()
 		upTo, unreached, err := p.maintenance.PreparePurge(ctx)
 		if err != nil {
 			return err
 		}
 		_ = p.update(func(r *purgeRecord) { // a full disk is reported below
-			r.Began = upTo
+			r.Began = began
+			r.NextUpTo = upTo
 			r.Unreached = strings.Join(unreached, ", ")
 		})
 		p.reapedBefore = p.reaped()
@@ -246,14 +254,14 @@ func (p *purger) purgeIfDue(ctx context.Context) error {
 		return err
 	}
 	return p.update(func(r *purgeRecord) {
-		if r.Unreached == "" {
+		r.IsPartial = r.Unreached != ""
+		if !r.IsPartial {
 			r.Completed++
-			r.UpTo = r.Began
-			r.PartialAt = time.Time{}
-		} else {
-			r.PartialAt = r.Began
+			r.UpTo = r.NextUpTo
 		}
+		r.LastBegan = r.Began
 		r.Began = time.Time{}
+		r.NextUpTo = time.Time{}
 		r.State = pebblestore.PurgeState{}
 		p.progress.Store(nil)
 	})

@@ -29,7 +29,7 @@ type purgeWorld struct {
 	reapedKeys                    int64
 	storeBytes                    uint64
 	cantPrepare                   error
-	prepareTime                   time.Duration
+	prepareTime, siteLag          time.Duration
 	unreached                     []string
 	prepared, steps, valuesPasses int
 }
@@ -69,7 +69,7 @@ func (w *purgeWorld) with(do func()) {
 func (w *purgeWorld) PreparePurge(ctx context.Context) (upTo time.Time, unreached []string, err error) {
 	var takes time.Duration
 	w.with(func() { w.prepared, takes, err = w.prepared+1, w.prepareTime, w.cantPrepare })
-	upTo = clock.Now()
+	w.with(func() { upTo = clock.Now().Add(-w.siteLag) })
 	clock.Sleep(ctx, takes)
 	return upTo, w.Unreached(), err
 }
@@ -124,6 +124,17 @@ func TestPurgesFollowTheSchedule(t *testing.T) {
 		}
 		w.with(func() { w.settings.PurgeEvery = 0 })
 		w.after(12*time.Hour, 1, 3)
+	})
+}
+
+func TestPurgeThatWaitsForASiteKeepsItsSchedule(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newPurgeWorld(t)
+		w.with(func() { w.siteLag = 100 * time.Hour })
+		w.after(15*time.Hour, 1, 3)
+		if age := w.status().Age; age < 100*time.Hour {
+			t.Errorf("the member is purged up to %v ago", age)
+		}
 	})
 }
 

@@ -19,10 +19,12 @@ import (
 )
 
 // PreparePurge makes this member's vnodes delete all that was deleted or overwritten at another member, or
-// has expired, by the time upTo. It skips the unreached members, and the hints for them. Any of them may
-// have the only copy of a deletion, as an owner or as a fallback.
+// has expired, by the time upTo. That is now, unless expired values wait for a linked site. It skips the
+// unreached members, and the hints for them. Any of them may have the only copy of a deletion, as an owner
+// or as a fallback.
 func (mr *Runner) PreparePurge(ctx context.Context) (upTo time.Time, unreached []string, _ error) {
-	upTo, isKnown := mr.newInput().ExpiredBy()
+	now, isKnown := mr.newInput().ExpiredBy()
+	upTo = now
 	if !isKnown {
 		return upTo, nil, errors.New("too few members agree on the time")
 	}
@@ -31,10 +33,17 @@ func (mr *Runner) PreparePurge(ctx context.Context) (upTo time.Time, unreached [
 	}
 	unreached = mr.Unreached()
 	compare := func(ctx context.Context) error { return mr.compareWithOwners(ctx, unreached) }
-	sweepSiblings := func(ctx context.Context) error { return mr.sweepSiblings(ctx, upTo) }
+	sweep := func(ctx context.Context) error {
+		swept, err := mr.sweep(ctx)
+		if err == nil && swept.Before(upTo) {
+			upTo = swept
+		}
+		return err
+	}
+	sweepSiblings := func(ctx context.Context) error { return mr.sweepSiblings(ctx, now) }
 	// The first comparison may bring expired values. The second brings the deletions of the steps before it.
 	for _, step := range []func(context.Context) error{
-		mr.checkOwnsAllData, mr.deliverHints, compare, mr.purgeRedis, mr.sweep, sweepSiblings, compare, mr.eraseKeyLogs,
+		mr.checkOwnsAllData, mr.deliverHints, compare, mr.purgeRedis, sweep, sweepSiblings, compare, mr.eraseKeyLogs,
 	} {
 		if err := step(ctx); err != nil {
 			return upTo, nil, err
@@ -80,18 +89,22 @@ func (mr *Runner) purgeRedis(ctx context.Context) error {
 	return mr.redis.Purge(ctx, func(bytes int) { mr.AwaitBudget(ctx, bytes) })
 }
 
-// sweep deletes the expired keys of all partitions that the member owns.
-func (mr *Runner) sweep(ctx context.Context) error {
-	done := make(chan bool, 1)
-	mr.enqueue(upkeep.Sweep{Then: func(isComplete bool) { done <- isComplete }})
+// sweep deletes the expired keys of all partitions that the member owns. It returns the time up to which none is left.
+func (mr *Runner) sweep(ctx context.Context) (time.Time, error) {
+	type outcome struct {
+		upTo       time.Time
+		isComplete bool
+	}
+	done := make(chan outcome, 1)
+	mr.enqueue(upkeep.Sweep{Then: func(upTo time.Time, isComplete bool) { done <- outcome{upTo, isComplete} }})
 	select {
-	case isComplete := <-done:
-		if !isComplete {
-			return errors.New("some expired keys can't be deleted")
+	case swept := <-done:
+		if !swept.isComplete {
+			return time.Time{}, errors.New("some expired keys can't be deleted")
 		}
-		return nil
+		return swept.upTo, nil
 	case <-ctx.Done():
-		return cancellationError(ctx)
+		return time.Time{}, cancellationError(ctx)
 	}
 }
 

@@ -135,12 +135,12 @@ var repairRules = []*Rule{
 	{
 		Name: "purge_late", Severity: Warning, check: purgeLate,
 		Meaning:    "A member's purge is overdue, so deleted values stay in its files for longer than promised.",
-		When:       "a member's last complete purge began more than one and a half times `purge_every` ago, and at least 30 seconds ago",
+		When:       "a member is purged only up to more than one and a half times `purge_every` ago, and at least 30 seconds ago",
 		Until:      "it has completed a recent purge",
 		RaiseAfter: time.Minute, ClearAfter: 10 * time.Second,
 		Action: "Fix what the purge waits for, or raise transfer_rate.",
 		Steps: []Step{
-			{"If the alarm's detail says why the purge waits, fix that. The member tries again by itself.", "ringd_purge_age_seconds"},
+			{"If the alarm's detail says why the purge waits, fix that. The member tries again by itself. If a link to another site is down, restore it, and run `ringctl purge`.", "ringd_purge_age_seconds"},
 			{"If the purge runs but takes too long, raise `transfer_rate` or `purge_every` with `ringctl settings set`.", "ringd_purge_progress_ratio"},
 		},
 		More:    "cluster.md#erasing-deleted-data",

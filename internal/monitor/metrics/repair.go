@@ -73,7 +73,7 @@ func repairFamilies() []*Family {
 		),
 		section("Purges", withStorage,
 			plain("purge_age_seconds",
-				"Time since the member's last complete purge began or, without one, since it could first have begun one.",
+				"Age of the time up to which the member is purged or, without a purge, the time since it could first have begun one.",
 				func(s *scrape) float64 { return s.Storage.Disk.Purge.Age.Seconds() }),
 			plain("purge_progress_ratio", "How far the purge in progress has come, from 0 to 1. It is 0 without one.",
 				func(s *scrape) float64 { return s.Storage.Disk.Purge.Progress }),
