@@ -62,7 +62,13 @@ func (p *Put) sendOwner(now time.Time, slot int, fx *Effects) {
 
 // sendFallback sends the object to the next fallback, as a hint for the owner of the given replica
 // slot. It reports whether a fallback was left.
+//
+// An exactly-once write gets no hint. If its coordinator were lost, the hint could arrive after the
+// owners have applied another attempt and forgotten the request's id.
 func (p *Put) sendFallback(now time.Time, slot int, fx *Effects) bool {
+	if p.write.Once {
+		return false
+	}
 	for _, c := range p.view.Fallbacks {
 		if c.Up && !slices.Contains(p.used, c.ID) {
 			p.used = append(p.used, c.ID)

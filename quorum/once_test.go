@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/ring"
 )
 
 func TestOnlyAFinalRefusalSpeaksForASilentOwner(t *testing.T) {
@@ -21,6 +22,18 @@ func TestOnlyAFinalRefusalSpeaksForASilentOwner(t *testing.T) {
 		}
 		d.wantError(kind, !isFinal)
 	}
+}
+
+func TestAnExactlyOnceWriteGetsNoHint(t *testing.T) {
+	w := replica.Write{Key: testKey, Request: causal.RequestID{1}, Once: true}
+	d := drive(t, quorum.NewWrite(viewAt("a", "c"), w, false))
+	wantSame(t, "to the vnode", d.sent("a").(replica.Coordinate).Write, w)
+	d.answer("a", preparedOf(written(1, 1)))
+	var receivers []ring.MemberID
+	for _, s := range d.last.Sends {
+		receivers = append(receivers, s.To)
+	}
+	wantSame(t, "the receivers", receivers, []ring.MemberID{idOf("b"), idOf("c")})
 }
 
 func TestAWriteOfASeriesGoesToOneOwnerOfAnOrdinaryKey(t *testing.T) {

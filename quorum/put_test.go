@@ -16,7 +16,7 @@ func TestPutPassesEverythingOn(t *testing.T) {
 	v := viewAt("a", "c")
 	v.SiblingsMax, v.ObjectBytesMax, v.Copies = 60, 600, []ring.MemberID{idOf("e")}
 	v.Quorums.LastWriteWins, v.Quorums.Everywhere = true, true
-	w := replica.Write{Key: testKey, Value: []byte("v"), Once: true, Expiry: 5, Also: []replica.Write{{Key: replica.Key{Key: "other"}}}}
+	w := replica.Write{Key: testKey, Value: []byte("v"), Expiry: 5, Also: []replica.Write{{Key: replica.Key{Key: "other"}}}}
 	d := drive(t, quorum.NewWrite(v, w, false))
 	wantSame(t, "to the vnode", d.sent("a"), replica.Coordinate{
 		Write: w, LastWriteWins: true, Everywhere: true, Slots: 3, SiblingsMax: 60, ObjectBytesMax: 600, AskAbove: replica.Size{Siblings: 40, Bytes: 400},
