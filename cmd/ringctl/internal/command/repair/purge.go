@@ -186,8 +186,13 @@ func (p *clusterPurge) poll(ctx context.Context) error {
 	if err != nil && !retry.Transient(err) {
 		return err
 	}
-	for _, m := range p.pending {
+	for id, m := range p.pending {
 		m.obstacle = "no answer"
+		isListed := func(of cli.MemberResponse[*ringdv1.DescribePurgeResponse]) bool { return of.Member.GetId() == id }
+		if err == nil && !slices.ContainsFunc(all, isListed) {
+			p.fail(m.name, "it has left the cluster, so erase its data directory")
+			delete(p.pending, id)
+		}
 	}
 	for _, of := range all {
 		id := of.Member.GetId()
