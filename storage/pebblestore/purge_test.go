@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -131,6 +132,29 @@ func TestPurgeLeavesNothing(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A compaction joins an overwritten value and a write from during the purge in one table.
+func TestPurgeCompactsATableThatHasNewerWritesToo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newBlobStore(t, vfs.NewMem())
+		s.put("d1", secret)
+		snapshot, err := s.Snapshot()
+		s.must(err)
+		s.put("d1", "new")
+		joinTables := sync.OnceFunc(func() {
+			s.put("d1", "newer")
+			s.reclaim()
+			s.must(snapshot.Close())
+		})
+		s.must(s.Purge(t.Context(), PurgeState{}, 0, func(PurgeStep) error {
+			joinTables()
+			return nil
+		}))
+		if left := s.secretsIn(); len(left) > 0 {
+			t.Errorf("the secret is in %q", left)
+		}
+	})
 }
 
 func (s *blobStore) contents() string {
