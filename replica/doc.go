@@ -135,6 +135,6 @@
 //	Unsettled        any member → its own vnode                    UnsettledAnswer
 //	WatchTransactions  any member → its own vnode                 WatchTransactionsAnswer
 //	Reap             owner → its own vnode                         ReapAnswer
-//	FindStrays       first owner → all members that store data     FindStraysAnswer
+//	FindStrays       any member → all members that store data      FindStraysAnswer
 //	Salvaging        member that salvages → its own vnode          SalvagingAnswer
 package replica

@@ -40,7 +40,11 @@ type FindStrays struct {
 }
 
 // FindStraysAnswer answers FindStrays.
-type FindStraysAnswer struct{ Any bool }
+type FindStraysAnswer struct {
+	Any bool
+	// HasHints says that there are hints among them.
+	HasHints bool
+}
 
 // Salvaging tells a vnode that its member is about to salvage a page of the partition. For an hour,
 // the vnode then answers FindStrays with Any.

@@ -61,7 +61,8 @@ func (p *partition) findStrays(m replica.FindStrays) error {
 	isArriving := p.ownership.role().Gets // the vnode may have kept the data of an earlier slot
 	isSalvaging := p.view.Now.Before(p.salvagesUntil)
 	p.answerAfterAll(replica.FindStraysAnswer{
-		Any: hasHints || leftovers.Any || hasSurplus || isArriving || isSalvaging || m.Members != p.x.config.Members,
+		Any:      hasHints || leftovers.Any || hasSurplus || isArriving || isSalvaging || m.Members != p.x.config.Members,
+		HasHints: hasHints,
 	})
 	return nil
 }

@@ -40,7 +40,7 @@ func TestStraysAreFound(t *testing.T) {
 	hint.Envelope.Fallback = true
 	b.step(hint)
 	b.sync()
-	want(b, "with a hint", replica.FindStrays{}, true)
+	b.equal("with a hint", b.do(replica.FindStrays{}), replica.FindStraysAnswer{Any: true, HasHints: true})
 	want(newOutsider(t).arriving(), "during a move", replica.FindStrays{}, true)
 
 	b = newOwner(t)

@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/crdt"
@@ -33,6 +34,12 @@ func (mr *Runner) PreparePurge(ctx context.Context) (upTo time.Time, unreached [
 	}
 	unreached = mr.Unreached()
 	compare := func(ctx context.Context) error { return mr.compareWithOwners(ctx, unreached) }
+	awaitHints := func(ctx context.Context) error {
+		if len(unreached) > 0 {
+			return nil // the hints for those members stay, and the purge does not count
+		}
+		return mr.awaitHintsOfOthers(ctx)
+	}
 	sweep := func(ctx context.Context) error {
 		swept, err := mr.sweep(ctx)
 		if err == nil && swept.Before(upTo) {
@@ -43,7 +50,8 @@ func (mr *Runner) PreparePurge(ctx context.Context) (upTo time.Time, unreached [
 	sweepSiblings := func(ctx context.Context) error { return mr.sweepSiblings(ctx, now) }
 	// The first comparison may bring expired values. The second brings the deletions of the steps before it.
 	for _, step := range []func(context.Context) error{
-		mr.checkOwnsAllData, mr.deliverHints, compare, mr.purgeRedis, sweep, sweepSiblings, compare, mr.eraseKeyLogs,
+		mr.checkOwnsAllData, mr.deliverHints, awaitHints, compare,
+		mr.purgeRedis, sweep, sweepSiblings, compare, mr.eraseKeyLogs,
 	} {
 		if err := step(ctx); err != nil {
 			return upTo, nil, err
@@ -83,6 +91,46 @@ func (mr *Runner) deliverHints(ctx context.Context) error {
 		return errors.New("hinted handoff to a member that is up has not finished")
 	}
 	return err
+}
+
+// awaitHintsOfOthers waits until each other member has been without hints for each partition that this one
+// stores. A hint may have the only copy of a deletion. Release 0.8 can't be asked.
+func (mr *Runner) awaitHintsOfOthers(ctx context.Context) error {
+	clusterState := mr.node.State()
+	if !clusterState.Has(state.CapabilityOrphans) {
+		return nil
+	}
+	hasCopies := len(upkeep.CopyHolders(clusterState)) > 0
+	partitions := slices.DeleteFunc(allPartitions(clusterState), func(p ring.PartitionID) bool {
+		return !hasCopies && !slices.Contains(clusterState.Ring.Owners(p), mr.self)
+	})
+	for id, m := range clusterState.Members {
+		if id == mr.self || m.Role != state.RoleStorage || m.Gone {
+			continue
+		}
+		errs := make([]error, clusterState.Ring.Partitions())
+		deadline := clock.Now().Add(hintsWithin)
+		forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) {
+			errs[p] = mr.awaitHintsAt(ctx, id, p, deadline)
+		})
+		if err := cmp.Or(append(errs, cancellationError(ctx))...); err != nil {
+			return fmt.Errorf("waiting for the hints of member %s: %w", m.Name, err)
+		}
+	}
+	return nil
+}
+
+func (mr *Runner) awaitHintsAt(ctx context.Context, id ring.MemberID, p ring.PartitionID, deadline time.Time) error {
+	for {
+		env := replica.Envelope{To: id, Epoch: mr.node.State().Ring.Epoch(), Partition: p, Message: replica.FindStrays{}}
+		answer, err := mr.askWithRetries(ctx, env)
+		if strays, _ := answer.(replica.FindStraysAnswer); err != nil || !strays.HasHints {
+			return err
+		}
+		if clock.Now().After(deadline) || !clock.Sleep(ctx, recountHintsEvery) {
+			return fmt.Errorf("hinted handoff of partition %d has not finished", p)
+		}
+	}
 }
 
 func (mr *Runner) purgeRedis(ctx context.Context) error {

@@ -129,7 +129,7 @@ func genExchange(t *rapid.T, kind int) replica.Message {
 	case 23:
 		return replica.FindStrays{Members: genNumber(t)}
 	case 24:
-		return replica.FindStraysAnswer{Any: rapid.Bool().Draw(t, "any")}
+		return replica.FindStraysAnswer{Any: rapid.Bool().Draw(t, "any"), HasHints: rapid.Bool().Draw(t, "hints")}
 	}
 	return replica.CompleteMoveAnswer{}
 }

@@ -14,11 +14,11 @@ func unpackFindStrays(m *peerpb.FindStrays) (replica.FindStrays, error) {
 }
 
 func packFindStraysAnswer(m replica.FindStraysAnswer) (*peerpb.FindStraysAnswer, error) {
-	return &peerpb.FindStraysAnswer{Any: m.Any}, nil
+	return &peerpb.FindStraysAnswer{Any: m.Any, HasHints: m.HasHints}, nil
 }
 
 func unpackFindStraysAnswer(m *peerpb.FindStraysAnswer) (replica.FindStraysAnswer, error) {
-	return replica.FindStraysAnswer{Any: m.GetAny()}, nil
+	return replica.FindStraysAnswer{Any: m.GetAny(), HasHints: m.GetHasHints()}, nil
 }
 
 func sizeOfTrimTrees(m replica.TrimTrees) int { return keyParts + keyBytes(m.After) }
