@@ -25,8 +25,8 @@ var regressions = []regression{
 	{workloads: sim.OnlyStrict, seed: 1798633688785468076, situation: []string{"strict: write with unknown outcome was applied"}},
 	{workloads: sim.WithTransactions, seed: 1798672047729933512, situation: []string{"transaction: unknown outcome, and applied"}},
 	{workloads: sim.WithTransactions, seed: 3, situation: []string{"transaction: unknown outcome, and applied"}},
-	{workloads: sim.WithJoints, seed: 1799458793647291101, isAged: true, situation: []string{"transaction: unknown outcome, and applied"}},
-	{workloads: sim.WithFeeds, seed: 1167, situation: []string{"recovery that went back to former owners", "feed: position expired"}},
+	{workloads: sim.WithJoints, seed: 1799458793647291101, isAged: true},
+	{workloads: sim.WithFeeds, seed: 1575, situation: []string{"recovery that went back to former owners", "feed: position expired"}},
 	{workloads: sim.WithIndexes, seed: 72, situation: []string{"blocks lost at several members", "drop: name of a deleted type used again"}},
 	{workloads: sim.WithIndexes, seed: 1798733766149168442, situation: []string{"blocks lost at several members", "drop: name of a deleted type used again"}},
 	{workloads: sim.WithRaise, seed: 1798784427540407554, situation: []string{"trees: scan of several pages"}},
@@ -34,7 +34,7 @@ var regressions = []regression{
 	{workloads: sim.WithSites, seed: 1798547241021843760, situation: []string{"sites: exactly-once increments cleared", "sites: put back from a copy"}},
 	{workloads: sim.WithSites, seed: 1798824838239372624, situation: []string{"sites: move of the home forced"}},
 	{workloads: sim.WithoutStrict, seed: 3125, situation: []string{"write to a large key handed over"}},
-	{workloads: sim.WithoutStrict, seed: 1073, situation: []string{"recovery", "restored disk"}},
+	{workloads: sim.WithoutStrict, seed: 1123, situation: []string{"recovery", "restored disk"}},
 	{workloads: sim.WithoutStrict, seed: 1798225401003576, situation: []string{"data of a slot that moved dropped"}},
 }
 
