@@ -10,8 +10,8 @@ RELEASED := 24cee29e
 
 .PHONY: lint
 
-lint: ## gofumpt, go vet, staticcheck and go.mod tidy in all modules, the promises of docs/packages.md, flake8 and mypy
-	$(call run-parts,format root modules tags compat python)
+lint: ## gofumpt, go vet, staticcheck and go.mod tidy in all modules, the promises of docs/packages.md, flake8, mypy, Biome and tsc
+	$(call run-parts,format root modules tags compat python page)
 
 #: gofumpt
 lint.format = files=$$($(LINT) gofumpt -l .) || exit 1; \
@@ -43,3 +43,5 @@ lint.python = \
 	command -v flake8 >/dev/null && command -v mypy >/dev/null || { echo "apt-get install flake8 mypy python3-typeshed python3-pytest"; exit 1; }; \
 	flake8 --config tools/lint/python.cfg $$(git ls-files '*.py') && \
 	mypy --config-file tools/lint/python.cfg $$(git ls-files '*.py')
+#: Biome and tsc for the scripts of the web page; needs Node and npm
+lint.page = cd internal/monitor/web/browsertest && $(NPM_CI) && npm run lint

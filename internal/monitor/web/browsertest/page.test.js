@@ -1,9 +1,9 @@
 // The web page in Chromium, against real members. The tests of a suite share a cluster, and build on each other.
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
-import { Cluster, PASSWORD, eventually } from './cluster.js';
+import { Cluster, eventually, PASSWORD } from './cluster.js';
 import { serveForeignPage } from './foreign.js';
-import { SCREENS, Visitor, launchBrowser } from './visitor.js';
+import { launchBrowser, SCREENS, Visitor } from './visitor.js';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
 

@@ -32,11 +32,11 @@ const clearing = ({ detail }) => [
   html('details', { 'data-key': 'cause' }, html('summary', {}, 'What the cause was'), prose(detail)),
 ];
 
-const advice = ({ detail, action, next = {} }) => facts([
+const advice = ({ detail, action, next }) => facts([
   ['Measured', prose(detail)],
   ['Do first', prose(action)],
-  ['Next', next.condition && prose(next.condition)],
-  ['Run', next.commands?.map(({ args }) => html('div', {}, html('code', { class: 'command' }, ['ringctl', ...args.map(shellWord)].join(' '))))],
+  ['Next', next?.condition && prose(next.condition)],
+  ['Run', next?.commands?.map(({ args }) => html('div', {}, html('code', { class: 'command' }, ['ringctl', ...args.map(shellWord)].join(' '))))],
 ]);
 
 /** shellWord follows ShellWord of ringctl. */

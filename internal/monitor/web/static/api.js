@@ -15,7 +15,7 @@ function segment(name) {
 const bucketsUrl = (bucketType) => `../v1/types/${segment(textToBase64(bucketType))}/buckets`;
 
 /** get calls a route of a bucket. It leaves out the parameters that are undefined. */
-async function get({ bucketType, bucket }, route, { prefix, ...texts }, signal) {
+async function get({ bucketType, bucket }, route, { prefix = '', ...texts }, signal) {
   const query = new URLSearchParams(Object.entries(texts).filter(([, value]) => value !== undefined));
   return send(`${bucketsUrl(bucketType)}/${segment(bucket)}/${route}?${query}${prefix ? `&prefix=${percentEncode(prefix)}` : ''}`, { signal });
 }
@@ -45,7 +45,8 @@ export async function listBuckets(bucketType, cursor, signal) {
 async function* jsonLines(response) {
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   try {
-    for (let rest = '', chunk; !(chunk = await reader.read()).done;) {
+    let rest = '';
+    for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
       const lines = (rest + chunk.value).split('\n');
       rest = lines.pop();
       for (const line of lines) yield JSON.parse(line);

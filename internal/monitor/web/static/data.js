@@ -2,20 +2,20 @@
 // Listings ask every partition, so this view reads only when a person asks for something.
 import { go, here, href, link, reveal } from './address.js';
 import { estimateSize, findKeys, listBuckets } from './api.js';
-import { byId, html, render } from './dom.js';
+import { all, byId, formById, html, render } from './dom.js';
 import * as format from './format.js';
 import { KeyReader } from './key.js';
 import { Pager } from './pager.js';
 import { note, problem, table } from './parts.js';
-import { REDIS_TYPE, countRedisKeys, findRedisKeys } from './redis.js';
+import { countRedisKeys, findRedisKeys, REDIS_TYPE } from './redis.js';
 import { call } from './rpc.js';
 import { formatName, parseName, storedName, storedText } from './stored.js';
 
 const buckets = new Pager(byId('data-buckets'));
 const keys = new Pager(byId('data-keys'));
 const reader = new KeyReader(byId('data-content'));
-const bucketsForm = byId('data-buckets-search');
-const keysForm = byId('data-search');
+const bucketsForm = formById('data-buckets-search');
+const keysForm = formById('data-search');
 
 const SEARCH_FIELDS = ['index', 'match', 'prefix', 'equal', 'from', 'to'];
 
@@ -28,6 +28,7 @@ let listed = {};
 // The places that lead to the present one.
 const typePlace = () => ({ view: 'data', type: place.type, buckets: place.buckets });
 const bucketPlace = () => ({ ...typePlace(), bucket: place.bucket });
+/** @returns {import('./address.js').Place} */
 const searchPlace = () => ({ ...place, key: undefined });
 
 export function startDataView() {
@@ -64,7 +65,7 @@ export async function openDataView(wanted, { isNewView }) {
     render(byId('data-types'), loaded);
     openBuckets();
   }
-  const keyLeft = byId('data-keys').querySelector('[aria-current]');
+  const keyLeft = all('#data-keys [aria-current]')[0];
   byId('data-bucket').hidden = place.bucket === undefined;
   byId('data-value').hidden = place.bucket === undefined || place.key === undefined;
   buckets.show();
@@ -155,8 +156,8 @@ function fillForm() {
 function showFields() {
   const { index, match } = keysForm.elements;
   const shown = index.value ? ['match', ...(match.value === 'equal' ? ['equal'] : ['from', 'to'])] : ['prefix'];
-  if (index.length > 1) shown.push('index');
-  for (const label of keysForm.querySelectorAll('label')) label.hidden = !shown.includes(label.control.name);
+  if (index.children.length > 1) shown.push('index');
+  for (const label of keysForm.querySelectorAll('label')) label.hidden = !shown.includes(label.control.getAttribute('name'));
 }
 
 function openKeys() {
@@ -177,7 +178,10 @@ function openKeys() {
   });
 }
 
-/** search returns a page of the keys that a place lists. */
+/**
+ * search returns a page of the keys that a place lists.
+ * @param {import('./address.js').Place} place
+ */
 function search({ type, bucket, index, match, prefix = '', equal = '', from, to }, page, signal) {
   const where = { bucketType: type, bucket: parseName(bucket) };
   if (type === REDIS_TYPE) return findRedisKeys(where.bucket, parseName(prefix), page);

@@ -1,6 +1,29 @@
 // Builds elements, and updates the page in place. A string always becomes text, never markup.
 
+/** @param {string} id */
 export const byId = (id) => document.getElementById(id);
+
+/**
+ * fieldById returns an input or a select.
+ * @param {string} id
+ */
+export const fieldById = (id) => /** @type {HTMLInputElement} */ (byId(id));
+
+/** @typedef {HTMLFormElement & {elements: Record<string, HTMLInputElement>}} Form */
+
+/** @param {string} id */
+export const formById = (id) => /** @type {Form} */ (byId(id));
+
+/** @param {string} selector */
+export const all = (selector) => /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll(selector));
+
+/**
+ * closest returns the element around an event's target that matches a selector, or null.
+ * @param {Event} event
+ * @param {string} selector
+ * @returns {HTMLElement | null}
+ */
+export const closest = (event, selector) => /** @type {Element} */ (event.target).closest(selector);
 
 /** html returns a new element. Attributes and children that are false, null or undefined are left out. */
 export const html = (tag, attributes, ...children) => fill(document.createElement(tag), attributes, children);

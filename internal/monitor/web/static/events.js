@@ -1,5 +1,5 @@
 // The recent events of all members, the newest first.
-import { byId, html, render } from './dom.js';
+import { byId, fieldById, html, render } from './dom.js';
 import * as format from './format.js';
 import { note, problem, state, table, unanswered } from './parts.js';
 import { call } from './rpc.js';
@@ -23,7 +23,7 @@ let log = {};
 
 export async function refreshEvents() {
   if (denied) return;
-  const level = byId('events-level').value;
+  const level = fieldById('events-level').value;
   if (level !== log.level) log = { level, events: [], missed: new Set() };
   try {
     const response = await call('Monitor/Events', { level, limit: EVENTS_MAX, cursors: log.cursors });

@@ -21,11 +21,15 @@ export const memory = (value = 0) => `${Math.floor(value / 2 ** 20)} MiB`;
 
 export const latency = (seconds = 0) => (seconds < 1 ? `${number(seconds * 1000)} ms` : `${number(seconds)} s`);
 
+/** @type {[unit: string, seconds: number][]} */
+const TIME_UNITS = [['d', 86400], ['h', 3600], ['min', 60]];
+
 export function duration(seconds = 0) {
-  const [unit, length] = [['d', 86400], ['h', 3600], ['min', 60]].find(([, n]) => seconds >= 2 * n) ?? ['s', 1];
+  const [unit, length] = TIME_UNITS.find(([, n]) => seconds >= 2 * n) ?? ['s', 1];
   return `${Math.floor(seconds / length)} ${unit}`;
 }
 
+/** @type {Intl.DateTimeFormatOptions} */
 const TIME_FIELDS = { year: 'numeric', month: '2-digit', day: '2-digit', hour: '2-digit', minute: '2-digit', second: '2-digit', timeZoneName: 'short' };
 
 /** time shows a moment in the browser's time zone, as 2026-01-31 23:59:00 CET. */

@@ -71,7 +71,7 @@ function remarks({ status, health }) {
 }
 
 /** warningsOf returns the member's warnings, and those that ringctl adds for scheduled backups. */
-function warningsOf({ warnings = [] }, { backups: { every = '0s', error, pruneError } = {} }) {
+function warningsOf({ warnings = [] }, { backups: { every = '0s', error = '', pruneError = '' } = {} }) {
   const ofBackups = [error && `the last backup has failed: ${error}`, pruneError && `old backups could not be removed: ${pruneError}`];
   return [...warnings, ...(Number.parseFloat(every) > 0 ? ofBackups.filter(Boolean) : [])];
 }

@@ -1,6 +1,6 @@
 // Reads a key, and shows what each of its owners holds.
 import { go, link, reveal } from './address.js';
-import { byId, html, render } from './dom.js';
+import { byId, formById, html, render } from './dom.js';
 import * as format from './format.js';
 import { Pager } from './pager.js';
 import { facts, note, problem, state, table } from './parts.js';
@@ -51,6 +51,7 @@ export class KeyReader {
     this.#entries.close();
     const heading = html('div', { class: 'heading' }, html('h3', {}, storedName(key.bucket), ' / ', storedName(key.key)), linkToOtherView(place));
     render(this.#summary, heading.cloneNode(true), note('Reading…'));
+    /** @type {Content} */
     const content = await readContent(key, bytesMax).catch((error) => ({ values: [problem(error)] }));
     if (this.#latest !== mine) return;
     render(this.#summary, heading,
@@ -63,13 +64,17 @@ export class KeyReader {
   }
 }
 
-/** @returns {Key} */
+/**
+ * @param {import('./address.js').Place} place
+ * @returns {Key}
+ */
 const keyAt = ({ type = 'default', bucket, key }) => ({ bucketType: type, bucket: parseName(bucket), key: parseName(key) });
 
+/** @param {import('./address.js').Place} place */
 const linkToOtherView = ({ view, type, bucket, key }) =>
   (view === 'key' ? link({ view: 'data', type, bucket }, 'Its bucket') : link({ view: 'key', type, bucket, key }, 'Its owners'));
 
-const form = byId('key-form');
+const form = formById('key-form');
 const keyViewReader = new KeyReader(byId('key-content'));
 let opened; // the place that the key view shows
 

@@ -1,12 +1,12 @@
 // The login form. The password stays in memory only.
-import { byId } from './dom.js';
+import { all, byId, formById } from './dom.js';
 import { call, session, useLogin } from './rpc.js';
 
 /** needsLogin reports whether the form is shown. The page makes no calls meanwhile. */
 export const needsLogin = () => !byId('login').hidden;
 
 export function startLogin(onLoggedIn) {
-  const form = byId('login');
+  const form = formById('login');
   const { user, password } = form.elements;
 
   session.addEventListener('unauthenticated', () => {
@@ -31,7 +31,7 @@ export function startLogin(onLoggedIn) {
     byId('logout').textContent = `Log out ${user.value}`;
     byId('logout').hidden = false;
     showForm(false);
-    document.querySelector('nav [aria-current=page]').focus();
+    all('nav [aria-current=page]')[0].focus();
     onLoggedIn();
   });
   byId('logout').addEventListener('click', logOut);
@@ -42,5 +42,5 @@ const logOut = () => location.reload();
 
 function showForm(shown) {
   byId('login').hidden = !shown;
-  for (const element of document.querySelectorAll('main, nav, #pause')) element.hidden = shown;
+  for (const element of all('main, nav, #pause')) element.hidden = shown;
 }

@@ -3,7 +3,7 @@ import { go, here } from './address.js';
 import { showAlarms } from './alarms.js';
 import { Cluster } from './cluster.js';
 import { openDataView, startDataView } from './data.js';
-import { byId } from './dom.js';
+import { all, byId, closest } from './dom.js';
 import { refreshEvents } from './events.js';
 import { showHealth } from './health.js';
 import { openKeyView, startKeyView } from './key.js';
@@ -73,8 +73,8 @@ function openAddress() {
   const place = here();
   const earlier = view;
   view = Object.hasOwn(VIEWS, place.view) ? place.view : 'overview';
-  for (const section of document.querySelectorAll('[data-view]')) section.hidden = section.dataset.view !== view;
-  for (const link of document.querySelectorAll('nav a')) link.ariaCurrent = link.hash === `#${view}` ? 'page' : null;
+  for (const section of all('[data-view]')) section.hidden = section.dataset.view !== view;
+  for (const link of all('nav a')) link.ariaCurrent = link.getAttribute('href') === `#${view}` ? 'page' : null;
   if (view !== earlier) scrollTo(0, 0);
   if (!needsLogin()) VIEWS[view].open?.(place, { isNewView: view !== earlier });
   if (view !== earlier) refreshView();
@@ -107,8 +107,8 @@ byId('events-level').addEventListener('change', refreshView);
 document.addEventListener('visibilitychange', () => {
   if (document.hidden && !needsLogin()) showHealth(cluster, live); // a hidden tab must not keep "All is well" as its title
 });
-document.addEventListener('click', ({ target }) => {
-  if (target.closest('a')?.href === location.href) go(here()); // the browser does nothing for such a link
+document.addEventListener('click', (event) => {
+  if (closest(event, 'a')?.getAttribute('href') === location.hash) go(here()); // the browser does nothing for such a link
 });
 history.scrollRestoration = 'manual'; // each view scrolls to what its address names
 addEventListener('hashchange', openAddress);

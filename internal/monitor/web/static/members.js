@@ -1,6 +1,6 @@
 // The table of the members.
 import { SMALL_MAX, zoneOf } from './cluster.js';
-import { byId, html, render } from './dom.js';
+import { byId, fieldById, html, render } from './dom.js';
 import * as format from './format.js';
 import { note, pageLink, state, swatch, table } from './parts.js';
 
@@ -47,7 +47,7 @@ const urgency = ({ report, alarms, state, role }) => [state !== 'joined' && role
 export function showMembers({ members, health, isLarge }) {
   const rows = members.map((member) => ({ ...member, alarms: (health?.alarms ?? []).filter((alarm) => alarm.member === member.name) }));
   byId('members-search').hidden = !isLarge;
-  const sought = byId('members-sought').value.trim().toLowerCase();
+  const sought = fieldById('members-sought').value.trim().toLowerCase();
   const isSought = (row) => [row.name, zoneOf(row)].some((text) => text.toLowerCase().includes(sought));
   const found = isLarge ? rows.filter(isSought).sort((a, b) => urgency(b) - urgency(a)) : rows;
   const shown = sought ? found : found.slice(0, SMALL_MAX);

@@ -10,7 +10,7 @@ export function showMoves({ status, members, moves }) {
   const { done = 0, total = 0 } = status.moves ?? {};
   const place = ({ partition = 0, slot = 0 }) => `${partition}, slot ${slot}`;
   const running = new Map(members.flatMap(({ report }) => report?.moving ?? []).map((progress) => [place(progress), progress]));
-  const runningFirst = moves.toSorted((a, b) => running.has(place(b)) - running.has(place(a)));
+  const runningFirst = moves.toSorted((a, b) => Number(running.has(place(b))) - Number(running.has(place(a))));
   const isSilent = (member) => members.some(({ name, report }) => name === member && !report);
   const arrived = (move) => {
     const progress = running.get(place(move));

@@ -39,7 +39,12 @@ export const prose = (text = '') => text.split('`').map((part, i) => (i % 2 ? ht
 export const facts = (pairs) =>
   html('dl', {}, pairs.filter(([, value]) => value).map(([name, value]) => [html('dt', {}, name), html('dd', {}, value)]));
 
-/** table shows rows. columns maps each heading to a function that returns a row's cell. */
+/**
+ * table shows rows.
+ * @param {any[]} rows
+ * @param {Record<string, (row: any) => unknown>} columns maps each heading to a function that returns a row's cell
+ * @param {(row: any) => unknown} [keyOf] identifies a row whose position may change
+ */
 export function table(rows, columns, keyOf = () => null) {
   const headings = Object.keys(columns);
   return html('table', { class: headings.length > 3 && 'wide' },

@@ -8,6 +8,7 @@ import { facts, swatch } from './parts.js';
 const RATE = { label: format.rate, least: 1 };
 const TIME = { label: format.latency, least: 0.001 };
 const SIZE = { label: format.bytes, least: 1000 };
+/** @type {[title: string, unit: {label: Function, least: number, binary?: boolean}, ...fields: string[]][]} */
 const PLOTS = [
   ['Reads', RATE, 'readsPerSecond'],
   ['Writes', RATE, 'writesPerSecond'],

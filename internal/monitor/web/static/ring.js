@@ -3,7 +3,7 @@ import { href, reveal } from './address.js';
 import { markPath, outlinePath, partitionAt, slotPath, slotWidth, stride } from './arcs.js';
 import { zoneOf } from './cluster.js';
 import { Copies } from './copies.js';
-import { byId, html, render, svg } from './dom.js';
+import { byId, closest, fieldById, html, render, svg } from './dom.js';
 import * as format from './format.js';
 import { colour, note, problem, prose, state, swatch, table } from './parts.js';
 import { atLeast } from './totals.js';
@@ -24,19 +24,20 @@ export class RingView {
 
   constructor(cluster) {
     this.#cluster = cluster;
-    byId('ring-partition').addEventListener('input', ({ target }) => {
-      if (target.value) this.#choose(target.value);
+    byId('ring-partition').addEventListener('input', () => {
+      const { value } = fieldById('ring-partition');
+      if (value) this.#choose(value);
     });
     byId('ring-colour').addEventListener('change', () => this.#highlight(null));
-    byId('ring-legend').addEventListener('click', ({ target }) => {
-      const name = target.closest('button')?.value;
+    byId('ring-legend').addEventListener('click', (event) => {
+      const name = closest(event, 'button')?.getAttribute('value');
       if (name) this.#highlight(name === this.#highlighted ? null : name);
     });
     byId('ring').addEventListener('click', ({ clientX, clientY }) => {
       if (!cluster.ring) return;
       const { x, y, width, height } = byId('ring').getBoundingClientRect();
-      byId('ring-partition').value = partitionAt(cluster.ring, clientX - x - width / 2, clientY - y - height / 2);
-      this.#choose(byId('ring-partition').value);
+      fieldById('ring-partition').value = String(partitionAt(cluster.ring, clientX - x - width / 2, clientY - y - height / 2));
+      this.#choose(fieldById('ring-partition').value);
     });
   }
 
@@ -44,7 +45,7 @@ export class RingView {
   open({ partition }) {
     this.#partition = partition ?? '0';
     this.#isToBeRevealed = partition !== undefined;
-    byId('ring-partition').value = this.#partition;
+    fieldById('ring-partition').value = this.#partition;
   }
 
   /** #choose replaces the address, so that Back need not undo each typed digit. */
@@ -60,8 +61,8 @@ export class RingView {
       render(byId('ring-owners'), note(prose('The partitions have no owners yet. `ringctl commit` assigns them.')));
       return;
     }
-    if (!this.#drawn.ring && this.#cluster.isLarge) byId('ring-colour').value = 'zone';
-    byId('ring-partition').max = ring.partitions - 1;
+    if (!this.#drawn.ring && this.#cluster.isLarge) fieldById('ring-colour').value = 'zone';
+    fieldById('ring-partition').max = String(ring.partitions - 1);
     const chosen = Number(this.#partition);
     const exists = /^\d+$/.test(this.#partition) && chosen < ring.partitions;
     const copies = new Copies(this.#cluster);
@@ -82,7 +83,7 @@ export class RingView {
 
   /** #groups returns what has a colour of its own: each member, or each zone. */
   #groups() {
-    const byZone = byId('ring-colour').value === 'zone';
+    const byZone = fieldById('ring-colour').value === 'zone';
     const grouped = Map.groupBy(this.#cluster.members, (member) => (byZone ? zoneOf(member) : member.name));
     return [...grouped].map(([name, members], i) => ({ name, colour: colour(i), members: members.map((member) => member.name) }));
   }
@@ -95,7 +96,7 @@ export class RingView {
 
     const paths = new Map(ring.members.map(({ name }) => [name, []]));
     for (const { id = 0, owners = [] } of ring.rows.filter((_, i) => i % stride(ring) === 0)) {
-      owners.forEach((owner, slot) => paths.get(ring.members[owner]?.name)?.push(slotPath(ring, id, slot)));
+      for (const [slot, owner] of owners.entries()) paths.get(ring.members[owner]?.name)?.push(slotPath(ring, id, slot));
     }
     const highlights = groups.some(({ name }) => name === this.#highlighted);
     render(byId('ring-slots'), groups.map((group) => svg('path', {

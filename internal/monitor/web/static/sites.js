@@ -9,7 +9,7 @@ const ROWS_MAX = 24; // a hub may have hundreds of islands; those that need atte
 export function showSites({ health }) {
   const flows = (health.sites ?? []).flatMap(({ site, types = [] }) => types.flatMap((type) => flowsOf(site, type)));
   byId('sites').hidden = flows.length === 0;
-  const shown = flows.toSorted((a, b) => (a.kind === 'well') - (b.kind === 'well')).slice(0, ROWS_MAX);
+  const shown = flows.toSorted((a, b) => Number(a.kind === 'well') - Number(b.kind === 'well')).slice(0, ROWS_MAX);
   render(byId('sites'),
     html('h2', {}, 'Other sites'),
     table(shown, {

@@ -1,6 +1,6 @@
 // The busiest users, bucket types, keys, collections, buckets, clients and partitions, and the largest collections.
 import { link } from './address.js';
-import { byId, html, render } from './dom.js';
+import { byId, fieldById, html, render } from './dom.js';
 import * as format from './format.js';
 import { note, problem, state, table, unanswered } from './parts.js';
 import { call } from './rpc.js';
@@ -41,7 +41,7 @@ let denied = false;
 export async function refreshTop() {
   if (denied) return;
   try {
-    const top = await call('Monitor/Top', { by: byId('top-order').value });
+    const top = await call('Monitor/Top', { by: fieldById('top-order').value });
     render(byId('top-lists'),
       note(`Estimated from samples. All keys together get ${atLeast(top.unanswered, format.number(top.requestsPerSecond))} requests per second.`),
       top.refusals && html('div', {}, html('h3', {}, 'Limits hit in the last minute'),
