@@ -121,7 +121,7 @@ function withoutAccounts() {
     await visitor.sees('#key-owners', '3 of 3 owners answered, and they agree');
 
     await cluster.ringctl('put', 'files', 'large', '--file', cluster.file('large', 'word '.repeat(60_000)));
-    await visitor.readKey('default', 'files', 'l\\x61rge');
+    await visitor.readKey('default', 'files', 'l\\x61rge', { escapes: true });
     await visitor.press('#key-result button');
     await visitor.sees('pre', 'word word');
     assert.equal(await visitor.page.textContent('pre'), 'word '.repeat(60_000));
@@ -309,8 +309,30 @@ function withData() {
     await visitor.sees('#data-value pre', MARKUP);
     assert.equal(await visitor.page.locator('main img').count(), 0);
     await visitor.checkLayout('data-names');
+    await visitor.press('#data-search [name=escapes]', 'ArrowDown');
     await visitor.find({ prefix: '\\xff+&' });
     await seesKeys(['\\xff+&']);
+    await visitor.choose('keys', '\\xff+&');
+    await visitor.press('#data-value .heading a');
+    await visitor.page.reload();
+    await visitor.press('#key-form button'); // the form has to spell the same bytes
+    await visitor.sees('#key-content pre', 'binary');
+    assert.equal(await visitor.page.inputValue('[name=key]'), '\\xff+&');
+  });
+
+  it('finds a name as it was typed', async () => {
+    const [bucket, key] = ['D:\\x86', 'C:\\x64 é+%41'];
+    await cluster.ringctl('put', bucket, key, 'as typed');
+    await cluster.ringctl('put', bucket, 'C:d', 'with an escape');
+    await visitor.readKey('default', bucket, key);
+    await visitor.sees('#key-content pre', 'as typed');
+    await visitor.page.reload();
+    await visitor.sees('#key-content pre', 'as typed');
+    assert.equal(await visitor.page.inputValue('[name=key]'), key);
+    await visitor.visit('data', { buckets: bucket });
+    await visitor.choose('buckets', bucket);
+    await visitor.find({ prefix: 'C:\\x64' });
+    await seesKeys([key]);
   });
 
   it('pages through buckets, and says which size is an estimate', async () => {

@@ -94,9 +94,10 @@ export class Visitor {
     return this.press(`nav a[href="#${view}"]`);
   }
 
-  async readKey(type, bucket, key) {
+  async readKey(type, bucket, key, { escapes = false } = {}) {
     await this.goTo('key');
     for (const [name, text] of Object.entries({ type, bucket, key })) await this.type(`[name=${name}]`, text);
+    await this.press('#key-form [name=escapes]', escapes ? 'ArrowDown' : 'ArrowUp');
     await this.press('#key-form button');
   }
 

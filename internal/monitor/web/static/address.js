@@ -1,8 +1,11 @@
 // The address of a place in the page, such as #data?type=default&bucket=carts&key=alice.
 import { html } from './dom.js';
+import { percentDecode, percentEncode } from './stored.js';
+
+const NAMES = ['bucket', 'key', 'prefix']; // the fields that may have any bytes
 
 /**
- * A place is a view, and the fields that say what it shows. Names are written as a person types them.
+ * A place is a view, and the fields that say what it shows. The fields in NAMES are in base64, and the others are text.
  * @typedef {Record<string, string | undefined>} Place
  */
 
@@ -11,8 +14,12 @@ import { html } from './dom.js';
  * @returns {Place}
  */
 export function here() {
-  const [view, query] = location.hash.slice(1).split(/\?(.*)/s);
-  return { ...Object.fromEntries(new URLSearchParams(query)), view };
+  const [view, query = ''] = location.hash.slice(1).split(/\?(.*)/s);
+  const fields = Object.fromEntries(new URLSearchParams(query));
+  for (const [, field, encoded] of query.matchAll(/([^&=]+)=?([^&]*)/g)) {
+    if (NAMES.includes(field)) fields[field] = percentDecode(encoded);
+  }
+  return { ...fields, view };
 }
 
 /**
@@ -20,8 +27,9 @@ export function here() {
  * @param {Place} place
  */
 export function href({ view, ...fields }) {
-  const query = new URLSearchParams(Object.entries(fields).filter(([, value]) => value !== undefined));
-  return query.size > 0 ? `#${view}?${query}` : `#${view}`;
+  const query = Object.entries(fields).filter(([, value]) => value !== undefined).map(([field, value]) =>
+    (NAMES.includes(field) ? `${field}=${percentEncode(value)}` : new URLSearchParams({ [field]: value })));
+  return query.length > 0 ? `#${view}?${query.join('&')}` : `#${view}`;
 }
 
 export const link = (place, ...words) => html('a', { href: href(place) }, words);

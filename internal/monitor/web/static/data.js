@@ -9,7 +9,7 @@ import { Pager } from './pager.js';
 import { note, problem, table } from './parts.js';
 import { countRedisKeys, findRedisKeys, REDIS_TYPE } from './redis.js';
 import { call } from './rpc.js';
-import { formatName, parseName, storedName, storedText } from './stored.js';
+import { fillNames, storedName, storedText, typedName } from './stored.js';
 
 const buckets = new Pager(byId('data-buckets'));
 const keys = new Pager(byId('data-keys'));
@@ -43,7 +43,7 @@ export function startDataView() {
     event.preventDefault();
     listed.keys = undefined;
     const given = SEARCH_FIELDS.map((name) => keysForm.elements[name]).filter((field) => field.value && !field.parentElement.hidden);
-    go({ ...bucketPlace(), ...Object.fromEntries(given.map(({ name, value }) => [name, value])) });
+    go({ ...bucketPlace(), ...Object.fromEntries(given.map(({ name, value }) => [name, name === 'prefix' ? typedName(keysForm, name) : value])) });
   });
 }
 
@@ -118,10 +118,10 @@ function openBuckets() {
   buckets.open({
     async read({ cursor }, signal) {
       const page = await listBuckets(bucketType, cursor, signal);
-      return { ...page, items: page.items.filter(({ bucket }) => formatName(bucket).toLowerCase().includes(sought.toLowerCase())) };
+      return { ...page, items: page.items.filter(({ bucket }) => storedName(bucket).textContent.toLowerCase().includes(sought.toLowerCase())) };
     },
     show: (rows) => table(rows, {
-      Bucket: ({ bucket }) => choice(from, 'bucket', formatName(bucket), storedName(bucket)),
+      Bucket: ({ bucket }) => choice(from, 'bucket', bucket, storedName(bucket)),
       Size: describeSize,
     }, ({ bucket }) => bucket),
     empty: sought ? 'No bucket matches.' : 'This type has no bucket that you may list.',
@@ -149,29 +149,29 @@ function fillForm() {
   for (const name of SEARCH_FIELDS) {
     if (place[name]) keysForm.elements[name].value = place[name];
   }
+  fillNames(keysForm, { prefix: place.prefix });
   showFields();
 }
 
 /** showFields shows the fields of the chosen kind of search. */
 function showFields() {
   const { index, match } = keysForm.elements;
-  const shown = index.value ? ['match', ...(match.value === 'equal' ? ['equal'] : ['from', 'to'])] : ['prefix'];
+  const shown = index.value ? ['match', ...(match.value === 'equal' ? ['equal'] : ['from', 'to'])] : ['prefix', 'escapes'];
   if (index.children.length > 1) shown.push('index');
   for (const label of keysForm.querySelectorAll('label')) label.hidden = !shown.includes(label.control.getAttribute('name'));
 }
 
 function openKeys() {
   const from = searchPlace();
-  const bucket = parseName(from.bucket);
   listed.keys = href(from);
   render(byId('data-bucket-up'), link(typePlace(), '‹ Buckets'));
-  render(byId('data-bucket-name'), 'Keys of ', storedName(bucket));
+  render(byId('data-bucket-name'), 'Keys of ', storedName(from.bucket));
   byId('data-unordered').hidden = from.type !== REDIS_TYPE;
   fillForm();
   keys.open({
     read: (page, signal) => search(from, page, signal),
     show: (items) => table(items, {
-      Key: ({ key }) => choice(from, 'key', formatName(key), storedName(key)),
+      Key: ({ key }) => choice(from, 'key', key, storedName(key)),
       ...(from.index && { Term: ({ term }) => storedText(JSON.stringify(term)) }), // quotes tell a text from a number
     }, ({ key }) => key),
     empty: 'No key matches.',
@@ -183,9 +183,9 @@ function openKeys() {
  * @param {import('./address.js').Place} place
  */
 function search({ type, bucket, index, match, prefix = '', equal = '', from, to }, page, signal) {
-  const where = { bucketType: type, bucket: parseName(bucket) };
-  if (type === REDIS_TYPE) return findRedisKeys(where.bucket, parseName(prefix), page);
-  if (!index) return findKeys(where, 'range', { prefix: parseName(prefix), ...page }, signal);
+  const where = { bucketType: type, bucket };
+  if (type === REDIS_TYPE) return findRedisKeys(bucket, prefix, page);
+  if (!index) return findKeys(where, 'range', { prefix, ...page }, signal);
   return findKeys(where, 'query', { index, ...(match === 'range' ? { from, to } : { equal }), ...page }, signal);
 }
 

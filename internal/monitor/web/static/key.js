@@ -6,7 +6,7 @@ import { Pager } from './pager.js';
 import { facts, note, problem, state, table } from './parts.js';
 import { REDIS_TYPE, readRedisKey } from './redis.js';
 import { call } from './rpc.js';
-import { parseName, storedCell, storedName, storedText, storedValue } from './stored.js';
+import { fillNames, storedCell, storedName, storedText, storedValue, typedName } from './stored.js';
 
 /**
  * A Key has its bucket and its name in base64.
@@ -68,7 +68,7 @@ export class KeyReader {
  * @param {import('./address.js').Place} place
  * @returns {Key}
  */
-const keyAt = ({ type = 'default', bucket, key }) => ({ bucketType: type, bucket: parseName(bucket), key: parseName(key) });
+const keyAt = ({ type = 'default', bucket, key }) => ({ bucketType: type, bucket, key });
 
 /** @param {import('./address.js').Place} place */
 const linkToOtherView = ({ view, type, bucket, key }) =>
@@ -81,14 +81,15 @@ let opened; // the place that the key view shows
 export function startKeyView() {
   form.addEventListener('submit', (event) => {
     event.preventDefault();
-    go({ view: 'key', ...Object.fromEntries(new FormData(form)) });
+    go({ view: 'key', type: form.elements.type.value, bucket: typedName(form, 'bucket'), key: typedName(form, 'key') });
   });
 }
 
 /** @param {import('./address.js').Place} place */
 export async function openKeyView(place) {
   opened = place;
-  for (const field of form.querySelectorAll('input')) field.value = place[field.name] ?? field.defaultValue;
+  form.elements.type.value = place.type ?? 'default';
+  fillNames(form, { bucket: place.bucket, key: place.key });
   byId('key-result').hidden = place.bucket === undefined || place.key === undefined;
   if (byId('key-result').hidden) return;
   render(byId('key-owners'), note('Asking the owners…'));

@@ -11,6 +11,7 @@ const TRAILING_SPACES = '(?<! ) +(?=\\r?\\n|$)';
 
 const MARKED_IN_NAMES = new RegExp(`(${INVISIBLE}|${TRAILING_SPACES})`, 'u');
 const MARKED_IN_VALUES = new RegExp(`((?!\\t|\\r?\\n)${INVISIBLE}|${TRAILING_SPACES})`, 'u');
+const HAS_INVISIBLE = new RegExp(INVISIBLE, 'u');
 const ESCAPED_IN_TYPING = new RegExp(`${INVISIBLE}|\\\\(?=x[0-9a-fA-F]{2})`, 'gu');
 
 const utf8 = (text) => [...new TextEncoder().encode(text)];
@@ -23,7 +24,20 @@ const toBase64 = (bytes) => btoa(bytes.map((byte) => String.fromCharCode(byte)).
 export const textToBase64 = (text) => toBase64(utf8(text));
 
 /** percentEncode returns bytes as a part of a URL. */
-export const percentEncode = (base64) => atob(base64).replace(/[^\w-]/g, (c) => `%${hex(c.charCodeAt(0))}`);
+export const percentEncode = (base64) => atob(base64).replace(/[^\w.-]/g, (c) => `%${hex(c.charCodeAt(0))}`);
+
+/**
+ * percentDecode returns the bytes of a URL's parameter in base64.
+ * @param {string} encoded
+ */
+export const percentDecode = (encoded) => unescapeBytes(encoded.replaceAll('+', ' '), /%([0-9a-f]{2})/i);
+
+/**
+ * unescapeBytes returns the bytes of a text in base64.
+ * @param {string} text
+ * @param {RegExp} pattern matches an escape, and captures its two hex digits
+ */
+const unescapeBytes = (text, pattern) => toBase64(text.split(pattern).flatMap((part, i) => (i % 2 ? Number.parseInt(part, 16) : utf8(part))));
 
 /** decode returns the text of some bytes, or null if they are not UTF-8. */
 function decode(bytes) {
@@ -41,17 +55,33 @@ export const visible = (text = '', marked = MARKED_IN_NAMES) => text.split(marke
 
 export const storedText = (text) => html('span', { class: 'stored' }, visible(text));
 
-/** formatName returns a bucket's or key's name as a person would type it. It is the inverse of parseName. */
-export function formatName(base64 = '') {
+/** escapeName returns a name with escapes for the bytes that a person can't see or type. */
+function escapeName(base64) {
   const bytes = fromBase64(base64);
   const text = decode(bytes);
   if (text !== null) return text.replace(ESCAPED_IN_TYPING, escapeCharacter);
   return [...bytes].map((byte) => (byte > 31 && byte < 127 && byte !== 92 ? String.fromCharCode(byte) : escapeByte(byte))).join('');
 }
 
-/** parseName returns the bytes of a typed name in base64. Only a backslash that begins an escape such as \xff is special. */
-export const parseName = (typed) =>
-  toBase64(typed.split(/\\x([0-9a-fA-F]{2})/).flatMap((part, i) => (i % 2 ? Number.parseInt(part, 16) : utf8(part))));
+/**
+ * fillNames puts names into a form's fields. It turns on the form's escapes only if one of the names needs them.
+ * @param {import('./dom.js').Form} form
+ * @param {Record<string, string | undefined>} names in base64, by field
+ */
+export function fillNames({ elements }, names) {
+  const fields = Object.entries(names).map(([field, name = '']) => ({ field, name, text: decode(fromBase64(name)) }));
+  const needsEscapes = fields.some(({ text }) => text === null || HAS_INVISIBLE.test(text));
+  elements.escapes.value = needsEscapes ? 'on' : '';
+  for (const { field, name, text } of fields) elements[field].value = needsEscapes ? escapeName(name) : text;
+}
+
+/**
+ * typedName returns the name in a form's field, in base64. With the form's escapes turned on, \xff stands for a byte.
+ * @param {import('./dom.js').Form} form
+ * @param {string} field
+ */
+export const typedName = ({ elements }, field) =>
+  (elements.escapes.value ? unescapeBytes(elements[field].value, /\\x([0-9a-fA-F]{2})/) : textToBase64(elements[field].value));
 
 /** storedBytes shows bytes as text. If they are not UTF-8, those outside ASCII are escapes. */
 function storedBytes(base64, marked) {
