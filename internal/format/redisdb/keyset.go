@@ -38,6 +38,13 @@ func AppendKeyset(buf []byte, tag string) []byte {
 	return hex.AppendEncode(append(buf, '#'), digest[:])
 }
 
+// TagIn returns the hash tag in a name that AppendKeyset has made. It reports false for a long tag, of
+// which the name has only a digest, and for any other name.
+func TagIn(keyset string) (tag string, ok bool) {
+	_, tag, _ = strings.Cut(keyset, ":")
+	return tag, string(AppendKeyset(nil, tag)) == keyset
+}
+
 // AppendHash appends to buf the common prefix of the ringd keys whose Redis hash tags have the
 // given hash.
 func AppendHash(buf []byte, hash uint32) []byte {

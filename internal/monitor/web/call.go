@@ -79,6 +79,9 @@ func (p *Page) call(w http.ResponseWriter, r *http.Request, method string) {
 	response, err := h.handle(h.service, p.config.Context(r), decode, p.config.Intercept)
 	var body []byte
 	if err == nil {
+		if top, isTop := response.(*ringdv1.TopResponse); isTop {
+			useHashTags(top)
+		}
 		body, err = protojson.Marshal(response.(proto.Message))
 	}
 	if err != nil {

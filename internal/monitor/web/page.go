@@ -5,8 +5,8 @@
 // variable methods can be called, and none of them changes anything. For listings, counts and
 // queries, the scripts use the HTTP API below /v1/.
 //
-// The page knows Redis' keys by the names that Redis' clients use, also in Admin.Inspect. No RPC
-// estimates their number, so GET rpc/redis-key-counts does, as INFO would.
+// The page knows Redis' keys by the names that Redis' clients use, also in Admin.Inspect and
+// Monitor.Top. No RPC estimates their number, so GET rpc/redis-key-counts does, as INFO would.
 package web
 
 import (

@@ -40,6 +40,17 @@ func useStoredName(k *ringdv1.Key) {
 	}
 }
 
+// useHashTags replaces the stored names of the busiest Redis keys with their hash tags. The tag of a
+// key without braces is its name.
+func useHashTags(top *ringdv1.TopResponse) {
+	for _, row := range top.Keys {
+		tag, hasTag := redisdb.TagIn(string(row.GetKey().GetKey()))
+		if row.GetKey().GetBucketType() == replica.RedisType && hasTag {
+			row.Key.Key = []byte(tag)
+		}
+	}
+}
+
 // serveRedisKeyCounts answers with an array that has the estimated number of keys in each database.
 func (p *Page) serveRedisKeyCounts(w http.ResponseWriter, r *http.Request) {
 	if err := p.config.CheckOrigin(r); err != nil {

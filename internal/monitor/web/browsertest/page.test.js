@@ -433,6 +433,19 @@ function withData() {
     assert.equal((await visitor.texts('#key-content pre')).join(''), 'x'.repeat(600_000));
   });
 
+  it("names Redis' busiest keys as their application does", async () => {
+    await cluster.ringctl('put', 'lookalike', 'cd4bed7f:greeting', 'no key of Redis');
+    await visitor.goTo('top');
+    await visitor.page.selectOption('#top-order', 'REQUESTS');
+    await eventually(async () => { // only a sample of the requests is counted
+      await cluster.redis(['GET', 'greeting'], ['HGET', '{user}:profile', 'name']);
+      await fetch(new URL('/v1/buckets/lookalike/keys/cd4bed7f:greeting', cluster.url));
+      const names = await visitor.texts('#top-lists td[data-label=Key]');
+      assert.ok(['greeting', 'user', 'cd4bed7f:greeting'].every((name) => names.includes(name)), names.join());
+    });
+    await visitor.sees('#top-lists p', 'hash tag');
+  });
+
   onEachScreen(visitor, 'shows data types, and text as it was written', async (screen) => {
     await visitor.visit('key', { type: 'sets', bucket: 'b', key: 'k' });
     await visitor.sees('#key-content td[data-label=Expires]', TIME);

@@ -3,6 +3,7 @@ import { link } from './address.js';
 import { byId, fieldById, html, render } from './dom.js';
 import * as format from './format.js';
 import { note, problem, state, table, unanswered } from './parts.js';
+import { REDIS_TYPE } from './redis.js';
 import { call } from './rpc.js';
 import { storedName, storedText } from './stored.js';
 import { atLeast } from './totals.js';
@@ -36,6 +37,8 @@ const REFUSAL = {
   'Refusals so far': (row) => format.number(Number(row.total)),
 };
 
+const REDIS_ROWS = "Redis' keys with the same hash tag share the row of that tag. In the databases 16 to 31, all keys have the empty tag.";
+
 let denied = false;
 
 export async function refreshTop() {
@@ -51,6 +54,7 @@ export async function refreshTop() {
       top.users && list('Users', top.users, { User: (row) => storedText(row.user) }),
       list('Bucket types', top.bucketTypes, { Type: BUCKET.Type }),
       list('Keys', top.keys, { ...BUCKET, ...KEY, ...PARTITION }),
+      top.keys?.some(({ key }) => key.bucketType === REDIS_TYPE) && note(REDIS_ROWS),
       top.collections && list('Collections', top.collections, COLLECTION),
       list('Buckets', top.buckets, BUCKET),
       list('Clients', top.clients, { Client: (row) => storedText(row.client) }),
