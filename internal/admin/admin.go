@@ -42,6 +42,10 @@ func (s *Admin) Status(ctx context.Context, r *ringdv1.StatusRequest) (*ringdv1.
 	if err != nil {
 		return nil, err
 	}
+	return s.status(clusterState, r.GetFresh() && !isFresh), nil
+}
+
+func (s *Admin) status(clusterState *state.State, isStale bool) *ringdv1.StatusResponse {
 	self := s.backend.Self()
 	out := &ringdv1.StatusResponse{
 		ClusterId:      clusterState.ClusterID,
@@ -54,7 +58,7 @@ func (s *Admin) Status(ctx context.Context, r *ringdv1.StatusRequest) (*ringdv1.
 		Members:        s.members(clusterState),
 		StartCommitted: self.StartCommitted,
 		UptimeSeconds:  uint64(self.Uptime.Seconds()),
-		Stale:          r.GetFresh() && !isFresh,
+		Stale:          isStale,
 	}
 	for _, name := range slices.Sorted(maps.Keys(clusterState.ClosedTypes)) {
 		out.Warnings = append(out.Warnings,
@@ -121,7 +125,16 @@ func (s *Admin) Status(ctx context.Context, r *ringdv1.StatusRequest) (*ringdv1.
 		out.Warnings = append(out.Warnings,
 			fmt.Sprintf("the start of member %s is not yet recorded in the cluster state", out.Self.GetName()))
 	}
-	return out, nil
+	return out
+}
+
+// Warnings returns the warnings of the member's status, or none while the member has no cluster state.
+func (s *Admin) Warnings() []string {
+	clusterState, err := s.state()
+	if err != nil {
+		return nil
+	}
+	return s.status(clusterState, false).Warnings
 }
 
 // unseenWarnings returns a warning for each of the named members, which gossip reports as down. If

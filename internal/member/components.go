@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin"
 	"github.com/ringd/ringd/internal/feature/topic"
 	"github.com/ringd/ringd/internal/member/crowded"
 	"github.com/ringd/ringd/internal/member/elastic"
@@ -40,6 +41,7 @@ func (m *Member) newObserver() *observe.Observer {
 		State:    m.nodeState,
 		Read:     m.read,
 		Query:    siteAdapter{m}.Query,
+		Warnings: admin.NewAdmin(m).Warnings,
 	})
 }
 

@@ -132,7 +132,11 @@ func (m *Monitor) ownOverview(r *ringdv1.OverviewRequest) *ringdv1.OverviewRespo
 	for _, p := range points {
 		report.History = append(report.History, dated(p))
 	}
-	return &ringdv1.OverviewResponse{Health: health, Members: []*ringdv1.MemberReport{report}}
+	out := &ringdv1.OverviewResponse{Health: health, Members: []*ringdv1.MemberReport{report}}
+	if r.WithWarnings {
+		out.Warnings = m.member.Warnings()
+	}
+	return out
 }
 
 // reportOf returns the parts of a report that can be computed from a single reading.

@@ -26,6 +26,8 @@ type Member struct {
 	Query  func(ctx context.Context, id ring.MemberID, query []byte) ([]byte, error)
 	Events *event.Bus
 	Hot    *hot.Sampler
+	// Warnings returns the warnings of the member's status.
+	Warnings func() []string
 }
 
 // Monitor watches one member. It is safe for concurrent use.

@@ -67,6 +67,7 @@ func inWorld(t *testing.T, test func(*world)) {
 			defer bus.Close()
 			w.services[name] = NewService(New(Config{Patience: 1, Webhook: "http://receiver.invalid/secret"}, Member{
 				Read: func() *reading.Reading { return w.read(name) }, Query: w.query, Events: bus, Hot: hot.NewSampler(w.began),
+				Warnings: func() []string { return []string{"no leader is known", "the clock of " + name + " is wrong"} },
 			}))
 		}
 		for _, s := range w.services {
@@ -282,6 +283,23 @@ func TestHealthMergesTheMembers(t *testing.T) {
 		w.wantHealth("all is well")
 		w.set(w.mu.old, "b", true, 0)
 		w.wantHealth("no alarm so far, but no report from b")
+	})
+}
+
+func TestOverviewMergesTheWarnings(t *testing.T) {
+	inWorld(t, func(w *world) {
+		for asked, want := range map[bool][]string{
+			false: nil,
+			true: {
+				"no leader is known", "the clock of b is wrong",
+				"a says: the clock of a is wrong", "c says: the clock of c is wrong",
+			},
+		} {
+			got, err := w.services["b"].Overview(w.t.Context(), &ringdv1.OverviewRequest{WithWarnings: asked})
+			if err != nil || !slices.Equal(got.Warnings, want) {
+				w.t.Errorf("with_warnings=%v: got %q, %v; want %q", asked, got.GetWarnings(), err, want)
+			}
+		}
 	})
 }
 

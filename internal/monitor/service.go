@@ -40,7 +40,7 @@ func (s *Service) Overview(ctx context.Context, r *ringdv1.OverviewRequest) (*ri
 		seconds = min(seconds, uint32(coarseEvery.Seconds())*uint32(overviewPointsMax/(len(now.Peers)+1)))
 	}
 	answers, unanswered, err := gather[ringdv1.OverviewResponse](ctx, s.m, queryOverview,
-		&ringdv1.OverviewRequest{HistorySeconds: seconds})
+		&ringdv1.OverviewRequest{HistorySeconds: seconds, WithWarnings: r.WithWarnings})
 	if err != nil {
 		return nil, grpcfront.StatusOf(err)
 	}
@@ -48,7 +48,27 @@ func (s *Service) Overview(ctx context.Context, r *ringdv1.OverviewRequest) (*ri
 	for _, a := range answers {
 		out.Members = append(out.Members, a.Members...)
 	}
+	if r.WithWarnings {
+		out.Warnings = mergeWarnings(s.m.latest().Name(), s.m.member.Warnings(), answers)
+	}
 	return out, nil
+}
+
+// mergeWarnings appends to a member's own warnings those that only other members have, in the words of
+// "ringctl status".
+func mergeWarnings(self string, own []string, answers []*ringdv1.OverviewResponse) []string {
+	all := slices.Clone(own)
+	for _, a := range answers {
+		if len(a.Members) != 1 || a.Members[0].Name == self {
+			continue
+		}
+		for _, warning := range a.Warnings {
+			if !slices.Contains(own, warning) {
+				all = append(all, a.Members[0].Name+" says: "+warning)
+			}
+		}
+	}
+	return all
 }
 
 // Runbook implements ringdv1.MonitorServer.

@@ -564,8 +564,10 @@ type OverviewRequest struct {
 	// history_seconds is how far back the points of each member go. A member keeps a point for each 5 seconds of the last 15
 	// minutes, and for each 5 minutes of the last 7 days. It forgets them when it stops.
 	HistorySeconds uint32 `protobuf:"varint,1,opt,name=history_seconds,json=historySeconds,proto3" json:"history_seconds,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// with_warnings asks for OverviewResponse.warnings.
+	WithWarnings  bool `protobuf:"varint,2,opt,name=with_warnings,json=withWarnings,proto3" json:"with_warnings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OverviewRequest) Reset() {
@@ -605,11 +607,21 @@ func (x *OverviewRequest) GetHistorySeconds() uint32 {
 	return 0
 }
 
+func (x *OverviewRequest) GetWithWarnings() bool {
+	if x != nil {
+		return x.WithWarnings
+	}
+	return false
+}
+
 type OverviewResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Health *HealthResponse        `protobuf:"bytes,1,opt,name=health,proto3" json:"health,omitempty"`
 	// members has those that have answered, in the order of their names.
-	Members       []*MemberReport `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
+	Members []*MemberReport `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
+	// warnings has those of the asked member's status, and then those that only others have, as "NAME says: ...". Members of
+	// release 0.8 add none.
+	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -654,6 +666,13 @@ func (x *OverviewResponse) GetHealth() *HealthResponse {
 func (x *OverviewResponse) GetMembers() []*MemberReport {
 	if x != nil {
 		return x.Members
+	}
+	return nil
+}
+
+func (x *OverviewResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -2292,12 +2311,14 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\abackups\x18\x06 \x01(\v2\x16.ringd.v1.BackupStatusR\abackups\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\a \x01(\tR\n" +
-	"incomplete\":\n" +
+	"incomplete\"_\n" +
 	"\x0fOverviewRequest\x12'\n" +
-	"\x0fhistory_seconds\x18\x01 \x01(\rR\x0ehistorySeconds\"v\n" +
+	"\x0fhistory_seconds\x18\x01 \x01(\rR\x0ehistorySeconds\x12#\n" +
+	"\rwith_warnings\x18\x02 \x01(\bR\fwithWarnings\"\x92\x01\n" +
 	"\x10OverviewResponse\x120\n" +
 	"\x06health\x18\x01 \x01(\v2\x18.ringd.v1.HealthResponseR\x06health\x120\n" +
-	"\amembers\x18\x02 \x03(\v2\x16.ringd.v1.MemberReportR\amembers\"\xb3\x04\n" +
+	"\amembers\x18\x02 \x03(\v2\x16.ringd.v1.MemberReportR\amembers\x12\x1a\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\"\xb3\x04\n" +
 	"\fMemberReport\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x12\n" +

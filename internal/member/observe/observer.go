@@ -33,6 +33,8 @@ type Config struct {
 	Read func() *reading.Reading
 	// Query sends a query to the monitor of another member.
 	Query func(ctx context.Context, to ring.MemberID, query []byte) ([]byte, error)
+	// Warnings returns the warnings of the member's status.
+	Warnings func() []string
 }
 
 // Observer holds a member's metrics and alarms. Requests may be recorded concurrently.
@@ -48,7 +50,9 @@ type Observer struct {
 // New returns an observer whose monitor is not started yet.
 func New(c Config) *Observer {
 	ob := &Observer{config: c, hot: hot.NewSampler(c.Began)}
-	ob.monitor = monitor.New(c.Alarms, monitor.Member{Read: c.Read, Events: c.Events, Hot: ob.hot, Query: c.Query})
+	ob.monitor = monitor.New(c.Alarms, monitor.Member{
+		Read: c.Read, Events: c.Events, Hot: ob.hot, Query: c.Query, Warnings: c.Warnings,
+	})
 	ob.registry = c.Metrics.Registry(ob.monitor)
 	return ob
 }

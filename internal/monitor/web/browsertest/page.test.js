@@ -573,6 +573,20 @@ function withData() {
   });
 }
 
+function inTrouble() {
+  const { cluster, visitor } = setUp({ size: 2, partitions: 8 });
+
+  it('shows the warnings of other members, as ringctl does', async () => {
+    await cluster.ringctl('settings', 'set', 'disk_reserve_bytes', '1000TB');
+    const withoutFreeSpace = (warning) => warning.replace(/\d+ MiB are free/, '');
+    await eventually(async () => {
+      const { warnings } = JSON.parse((await cluster.ringctl('status', '--output=json')).stdout);
+      assert.match(warnings.join('\n'), /^n2 says: the disk of member n2 is full/m);
+      assert.deepEqual((await visitor.texts('#health li')).map(withoutFreeSpace), warnings.map(withoutFreeSpace));
+    });
+  });
+}
+
 function withAccounts() {
   const { cluster, visitor } = setUp({ size: 1, secure: true });
 
@@ -620,6 +634,7 @@ function withAccounts() {
 describe('the page', { concurrency: true }, () => {
   describe('without accounts', { concurrency: 1 }, withoutAccounts);
   describe('with data', { concurrency: 1 }, withData);
+  describe('in trouble', { concurrency: 1 }, inTrouble);
   describe('with accounts', { concurrency: 1 }, withAccounts);
   describe('with another site', { concurrency: 1 }, withAnotherSite);
 });

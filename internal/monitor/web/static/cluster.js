@@ -12,9 +12,11 @@ export const zoneOf = (member) => member.zone ?? 'no zone';
 
 /** Cluster is what the page knows about the cluster. */
 export class Cluster {
-  /** status, health and ring are the member's last answers, and updatedAt is their time by the browser's clock. */
+  /** status, health, warnings and ring are the member's last answers, and updatedAt is their time by the browser's clock. */
   status;
   health;
+  /** @type {string[]} */
+  warnings = [];
   ring;
   updatedAt = 0;
   /**
@@ -29,7 +31,7 @@ export class Cluster {
   async refresh() {
     const status = await call('Admin/Status');
     const historySeconds = Math.min(this.#missingSeconds(), Math.floor((5 * POINTS_MAX) / (status.members?.length ?? 1)));
-    const overview = await call('Monitor/Overview', { historySeconds });
+    const overview = await call('Monitor/Overview', { historySeconds, withWarnings: true });
     const now = Date.now();
     const ringVersion = JSON.stringify([status.clusterId, status.epoch, status.moves?.done]);
     if (ringVersion !== this.#ringVersion) {
@@ -38,6 +40,7 @@ export class Cluster {
     }
     this.status = status;
     this.health = overview.health ?? {};
+    this.warnings = overview.warnings ?? [];
     this.updatedAt = now;
     const sorted = (status.members ?? []).toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
     const groupOf = this.isLarge ? zoneOf : ({ name }) => name;

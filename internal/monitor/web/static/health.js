@@ -30,7 +30,8 @@ function otherPages({ members, status }) {
   return html('p', { class: 'controls' }, likeliest.map((member) => pageLink(member, member.name)));
 }
 
-function summarize({ health, status, updatedAt }, error, paused) {
+function summarize(cluster, error, paused) {
+  const { health, status, updatedAt } = cluster;
   const age = status ? `The overview is from ${format.time(updatedAt)}.` : '';
   if (error) {
     return {
@@ -44,7 +45,7 @@ function summarize({ health, status, updatedAt }, error, paused) {
   const critical = health.alarms?.some((alarm) => alarm.severity === 'SEVERITY_CRITICAL');
   const headline = health.summary.replace(/^./, (first) => first.toUpperCase());
   if (critical) return { kind: 'critical', headline };
-  const warnings = warningsOf(status, health).length;
+  const warnings = warningsOf(cluster).length;
   if (health.well && warnings > 0) return { kind: 'warning', headline: `No alarm, but ${format.count(warnings, 'warning')}` };
   return { kind: health.well ? 'well' : 'warning', headline };
 }
@@ -62,16 +63,21 @@ function figures({ members, status, moves }) {
     figure('Seen from', status.self.name));
 }
 
-function remarks({ status, health }) {
-  const { staged = [], stagedReplicas } = status;
-  const lines = warningsOf(status, health);
+const WARNINGS_MAX = 10; // each member of a large cluster may have one
+
+function remarks(cluster) {
+  const { staged = [], stagedReplicas } = cluster.status;
+  const warnings = warningsOf(cluster);
+  const lines = warnings.slice(0, WARNINGS_MAX);
+  if (warnings.length > WARNINGS_MAX) lines.push(`and ${warnings.length - WARNINGS_MAX} more: \`ringctl status --all\` shows all`);
   const changes = [...staged.map(describeChange), ...(stagedReplicas ? [`${stagedReplicas} replicas`] : [])];
   if (changes.length > 0) lines.push(`Staged: ${changes.join('; ')}. \`ringctl plan\` shows what a commit would do.`);
   return lines.length > 0 && html('ul', {}, lines.map((line) => html('li', {}, prose(line))));
 }
 
-/** warningsOf returns the member's warnings, and those that ringctl adds for scheduled backups. */
-function warningsOf({ warnings = [] }, { backups: { every = '0s', error = '', pruneError = '' } = {} }) {
+/** warningsOf returns the members' warnings, and those that ringctl adds for scheduled backups. */
+function warningsOf({ warnings, health }) {
+  const { every = '0s', error, pruneError } = health.backups ?? {};
   const ofBackups = [error && `the last backup has failed: ${error}`, pruneError && `old backups could not be removed: ${pruneError}`];
   return [...warnings, ...(Number.parseFloat(every) > 0 ? ofBackups.filter(Boolean) : [])];
 }
