@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { Cluster, eventually, PASSWORD } from './cluster.js';
 import { serveForeignPage } from './foreign.js';
+import { serveAlarms } from './proxy.js';
 import { launchBrowser, SCREENS, Visitor } from './visitor.js';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
@@ -34,13 +35,13 @@ function onEachScreen(visitor, name, test) {
 }
 
 /** checkAdvice waits until the page gives the advice of "ringctl status" for each alarm, and a command matches a pattern. */
-const checkAdvice = (cluster, visitor, pattern) => eventually(async () => {
-  const { stdout } = await cluster.ringctl('status');
+const checkAdvice = (cluster, visitor, pattern, ...flags) => eventually(async () => {
+  const { stdout } = await cluster.ringctl('status', ...flags);
   const printed = [];
   let name;
   for (const [, label, text] of stdout.matchAll(/^(alarm| {2}to do| {2}next| {2}run) +(.*)$/gm)) {
     if (label === 'alarm') name = text.split(' ')[1];
-    else printed.push(`${name}: ${label.trim()}: ${text.replaceAll('`', '')}`);
+    else printed.push(`${name}: ${label.trim()}: ${label === '  run' ? text : text.replaceAll('`', '')}`);
   }
   const shown = await visitor.page.locator('#alarms article > dl > dt').evaluateAll((terms) => terms.flatMap((term) => {
     const label = { 'Do first': 'to do', Next: 'next', Run: 'run' }[term.textContent];
@@ -584,6 +585,23 @@ function inTrouble() {
       assert.match(warnings.join('\n'), /^n2 says: the disk of member n2 is full/m);
       assert.deepEqual((await visitor.texts('#health li')).map(withoutFreeSpace), warnings.map(withoutFreeSpace));
     });
+  });
+
+  it("gives ringctl's advice for the alarm of each rule", async (t) => {
+    const options = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: '{}' };
+    const { entries } = await (await fetch(new URL('rpc/ringd.v1.Monitor/Runbook', cluster.url), options)).json();
+    const awkward = ['', 'two words', "it's", '$HOME', 'é', MARKUP, 'a`b`c', 'a\\b', '--to=a,b+c@d%e:f/g_h.i'];
+    // Each rule's alarm is raised for more members than the page lists unfolded, with other advice for each.
+    const alarms = entries.flatMap(({ name, action, steps }) => ['n1', 'n2', 'n3', 'n4', 'n5'].map((member, i) => {
+      const commands = steps.flatMap(({ text }) => [...text.matchAll(/`ringctl (.*?)`/g)].map(([, words]) => words.split(' ')));
+      return { name, member, action, next: { condition: steps[i]?.text ?? '', commands: [...commands, [member, ...awkward]] } };
+    }));
+    const viaProxy = `--addr=${await serveAlarms(t, cluster.address, alarms)}`;
+    const { health } = JSON.parse((await cluster.ringctl('status', '--output=json', viaProxy)).stdout);
+    assert.equal(health.alarms.length, alarms.length);
+    await visitor.page.route('**/Overview', (route) => route.fulfill({ json: { health: { summary: health.summary, alarms: health.alarms } } }));
+    t.after(() => visitor.page.unrouteAll());
+    await checkAdvice(cluster, visitor, new RegExp(`^${entries.at(-1).name}: run: ringctl n5 ''`, 'm'), viaProxy);
   });
 }
 

@@ -6,16 +6,21 @@ import { runbookEntry } from './runbook.js';
 
 export function showAlarms({ health: { alarms = [] } }) {
   byId('alarms').hidden = alarms.length === 0;
-  render(byId('alarms'), html('h2', {}, 'Alarms'), [...Map.groupBy(alarms, ({ name }) => name).values()].flatMap(merged).map(describe));
+  render(byId('alarms'), html('h2', {}, 'Alarms'), [...Map.groupBy(alarms, ({ name }) => name).values()].map(describeAlike));
 }
 
 const ALIKE_MAX = 3;
 
-/** merged returns the alarms of one kind, or one that stands for them if they are many. */
-function merged(alike) {
-  if (alike.length <= ALIKE_MAX) return alike;
-  const example = alike.find(({ clearing }) => !clearing) ?? alike[0];
-  return { ...example, member: format.names(alike.map(({ member }) => member)), detail: `${example.member}: ${example.detail}` };
+/** describeAlike shows the alarms of one kind. If they are many, it folds all but one away. */
+function describeAlike(alike) {
+  if (alike.length <= ALIKE_MAX) return alike.map(describe);
+  const [first, ...others] = alike.toSorted((a, b) => Number(a.clearing ?? false) - Number(b.clearing ?? false));
+  return [
+    describe(first),
+    html('details', { 'data-key': first.name },
+      html('summary', {}, `${first.name} also at ${format.names(others.map(({ member }) => member))}`),
+      others.map(describe)),
+  ];
 }
 
 const describe = (alarm) =>
