@@ -285,11 +285,17 @@ function withData() {
     await visitor.sees('#data-keys', 'No key matches');
   });
 
-  it('does not take empty pages for the end', async () => {
+  it('does not take empty pages for the end, and searches until it is stopped', async () => {
     const empty = { json: { items: [], cursor: 'more' } }; // a member answers so among many deleted keys
     await visitor.page.route('**/range?*', (route) => route.fulfill(empty));
     await visitor.find({ prefix: '' });
-    await visitor.sees('#data-keys button', 'Search on');
+    await visitor.sees('#data-keys', /Searching… ([2-9]\d|\d{3,}) requests/);
+    await visitor.press('#data-keys button:text-is("Stop")');
+    await visitor.sees('#data-keys button:focus', 'Search on');
+    await visitor.page.keyboard.press('Enter');
+    await visitor.sees('#data-keys button:focus', 'Stop');
+    await visitor.visit('runbook');
+    await eventually(async () => assert.deepEqual(await visitor.texts('#data-keys button'), ['Previous', 'Search on']));
     await visitor.page.unrouteAll();
   });
 

@@ -83,6 +83,12 @@ export async function openDataView(wanted, { isNewView }) {
   else reveal(byId('data-bucket'));
 }
 
+/** leaveDataView stops the searches, which nobody would see. */
+export function leaveDataView() {
+  buckets.stop();
+  keys.stop();
+}
+
 /** loadTypes returns the table of the bucket types, or says why there is none. */
 async function loadTypes() {
   try {
@@ -136,7 +142,7 @@ function openBuckets() {
 }
 
 function describeSize({ size, error }) {
-  if (!size && error?.cause?.name === 'TimeoutError') return note('The count took too long. Use "ringctl count".');
+  if (!size && error?.cause?.name === 'TimeoutError') return note('The count took too long. Use "ringctl count", or DBSIZE for Redis.');
   if (!size) return error ? problem(error) : note('Counting…');
   return [format.count(size.keys, 'key'), 'value_bytes' in size && `, ${format.bytes(size.value_bytes)}`, size.estimated && ' (estimated)'];
 }
@@ -184,7 +190,7 @@ function openKeys() {
  */
 function search({ type, bucket, index, match, prefix = '', equal = '', from, to }, page, signal) {
   const where = { bucketType: type, bucket };
-  if (type === REDIS_TYPE) return findRedisKeys(bucket, prefix, page);
+  if (type === REDIS_TYPE) return findRedisKeys(bucket, prefix, page, signal);
   if (!index) return findKeys(where, 'range', { prefix, ...page }, signal);
   return findKeys(where, 'query', { index, ...(match === 'range' ? { from, to } : { equal }), ...page }, signal);
 }

@@ -2,7 +2,7 @@
 import { go, here } from './address.js';
 import { showAlarms } from './alarms.js';
 import { Cluster } from './cluster.js';
-import { openDataView, startDataView } from './data.js';
+import { leaveDataView, openDataView, startDataView } from './data.js';
 import { all, byId, closest } from './dom.js';
 import { refreshEvents } from './events.js';
 import { showHealth } from './health.js';
@@ -28,7 +28,7 @@ const VIEWS = {
   overview: { open: openOverview, refresh: showOverview },
   top: { refresh: refreshTop },
   events: { refresh: refreshEvents },
-  data: { open: openDataView },
+  data: { open: openDataView, leave: leaveDataView },
   key: { open: openKeyView },
   runbook: {},
 };
@@ -75,7 +75,10 @@ function openAddress() {
   view = Object.hasOwn(VIEWS, place.view) ? place.view : 'overview';
   for (const section of all('[data-view]')) section.hidden = section.dataset.view !== view;
   for (const link of all('nav a')) link.ariaCurrent = link.getAttribute('href') === `#${view}` ? 'page' : null;
-  if (view !== earlier) scrollTo(0, 0);
+  if (view !== earlier) {
+    VIEWS[earlier]?.leave?.();
+    scrollTo(0, 0);
+  }
   if (!needsLogin()) VIEWS[view].open?.(place, { isNewView: view !== earlier });
   if (view !== earlier) refreshView();
 }

@@ -3,7 +3,8 @@ import * as format from './format.js';
 import { note, problem } from './parts.js';
 
 const PAGE_ITEMS = 50;
-const REQUESTS_MAX = 10; // for one click; where many keys were deleted, many answers in a row are empty
+const READING_MS_MAX = 120_000; // for one click; a search among Redis' keys, or among deleted ones, gets many empty answers
+const STOP = 'stop'; // in place of the item with which a button's page starts
 
 /** Pager shows a listing in an element, one page at a time. It keeps the items that it has read, to turn back. */
 export class Pager {
@@ -15,7 +16,9 @@ export class Pager {
     this.#element = element;
     element.addEventListener('click', ({ target }) => {
       const button = target.closest('button[data-start]');
-      if (button && button.ariaDisabled !== 'true') this.#turnTo(Number(button.dataset.start));
+      if (!button || button.ariaDisabled === 'true') return;
+      if (button.dataset.start === STOP) this.stop();
+      else this.#turnTo(Number(button.dataset.start));
     });
   }
 
@@ -35,13 +38,22 @@ export class Pager {
     render(this.#element);
   }
 
+  /** stop ends the reading, and keeps what was found so far. */
+  stop() {
+    if (!this.#listing?.isReading || this.#turn.signal.aborted) return;
+    this.#turn.abort();
+    this.#listing.isReading = false;
+    this.show();
+  }
+
   async #turnTo(start) {
     this.#turn.abort();
     this.#turn = new AbortController();
     const { signal } = this.#turn;
-    const listing = Object.assign(this.#listing, { start, isReading: true, error: null });
+    const isResumed = start === this.#listing.start && Boolean(this.#listing.cursor); // then the button has the focus, and must stay
+    const listing = Object.assign(this.#listing, { start, isReading: true, isResumed, answers: 0, error: null });
     this.show();
-    const error = await fill(listing, signal).catch((failure) => failure);
+    const error = await this.#fill(listing, signal).catch((failure) => failure);
     if (signal.aborted) return;
     Object.assign(listing, { isReading: false, error });
     this.show();
@@ -52,33 +64,41 @@ export class Pager {
     }
   }
 
+  /** #fill reads on until the present page is full, and shows the items as they come. */
+  async #fill(listing, signal) {
+    const end = performance.now() + READING_MS_MAX;
+    while (listing.hasMore && pageOf(listing).length < PAGE_ITEMS && performance.now() < end) {
+      if (listing.answers > 0) this.show();
+      const { items, cursor } = await listing.source.read({ cursor: listing.cursor, limit: PAGE_ITEMS }, signal);
+      signal.throwIfAborted();
+      Object.assign(listing, { items: listing.items.concat(items), cursor, hasMore: Boolean(cursor), answers: listing.answers + 1 });
+    }
+  }
+
   /** show draws the present page again. */
   show() {
-    const { source, items, hasMore, start, isReading, error } = this.#listing;
+    const { source, items, hasMore, start, isReading, answers, error } = this.#listing;
     const page = pageOf(this.#listing);
     const end = start + page.length;
     const isUnfinished = hasMore && !isReading && page.length < PAGE_ITEMS;
     // A button that is disabled would lose the focus.
     const button = (words, to, enabled) => html('button', { 'data-start': to, 'aria-disabled': !enabled && 'true' }, words);
+    const isSearching = isReading && (answers > 0 || this.#listing.isResumed);
+    const onward = () => {
+      if (isSearching) return button('Stop', STOP, true);
+      if (isUnfinished) return button(error ? 'Try again' : 'Search on', start, true);
+      return button('Next', end, !isReading && (hasMore || end < items.length));
+    };
     render(this.#element,
-      (start > 0 || end < items.length || (hasMore && !isReading)) && html('div', { class: 'controls pages' },
+      (start > 0 || end < items.length || (hasMore && !isReading) || isSearching) && html('div', { class: 'controls pages' },
         button('Previous', start - PAGE_ITEMS, start > 0),
-        isUnfinished ? button(error ? 'Try again' : 'Search on', start, true) : button('Next', end, !isReading && (hasMore || end < items.length)),
+        onward(),
         page.length > 0 && html('span', { class: 'muted' }, `${format.number(start + 1)} to ${format.number(end)}`)),
       page.length > 0 && source.show(page),
-      isReading && note('Reading…'),
+      isReading && note(isSearching ? `Searching… ${format.count(answers, 'request')} so far` : 'Reading…'),
       isUnfinished && (error ? problem(error) : note('The search has not reached the end yet.')),
       !hasMore && page.length === 0 && note(start > 0 ? 'There are no more.' : source.empty));
   }
 }
 
 const pageOf = ({ items, start }) => items.slice(start, start + PAGE_ITEMS);
-
-/** fill reads on until the present page is full. */
-async function fill(listing, signal) {
-  for (let i = 0; i < REQUESTS_MAX && listing.hasMore && pageOf(listing).length < PAGE_ITEMS; i++) {
-    const { items, cursor } = await listing.source.read({ cursor: listing.cursor, limit: PAGE_ITEMS }, signal);
-    signal.throwIfAborted();
-    Object.assign(listing, { items: listing.items.concat(items), cursor, hasMore: Boolean(cursor) });
-  }
-}

@@ -14,13 +14,14 @@ const PIECE_BYTES = 4 << 20; // of a string, in one reply
 /**
  * execute runs commands as one transaction, and returns their replies.
  * @param {string} bucket in base64
- * @param {...(string | number)[]} commands
+ * @param {(string | number)[][]} commands
+ * @param {AbortSignal} [signal]
  */
-async function execute(bucket, ...commands) {
+async function execute(bucket, commands, signal) {
   const database = atob(bucket);
   if (!/^(0|[1-9]\d?)$/.test(database)) throw new Error('The bucket of a Redis key is the number of its database, such as 0.');
   const transactions = [{ commands: commands.map((words) => ({ arguments: words.map((word) => btoa(`${word}`)) })) }];
-  const { results: [{ replies, error }] } = await call('Redis/Execute', { database, transactions });
+  const { results: [{ replies, error }] } = await call('Redis/Execute', { database, transactions }, signal);
   if (error) throw new Error(error.message);
   return replies.map((reply) => parseReply(atob(reply)));
 }
@@ -53,14 +54,14 @@ const cursorOf = (scanned) => (scanned === '0' ? undefined : scanned);
 export async function countRedisKeys(bucket, signal) {
   const estimate = (await send('rpc/redis-key-counts', { signal }))[atob(bucket)];
   if (estimate > COUNTED_KEYS_MAX) return { keys: Math.round(estimate), estimated: true };
-  const [keys] = await execute(bucket, ['DBSIZE']);
+  const [keys] = await execute(bucket, [['DBSIZE']], signal);
   return { keys: Number(keys) };
 }
 
 /** findRedisKeys returns a page of the keys that begin with a prefix. Names are in base64. */
-export async function findRedisKeys(bucket, prefix, { cursor = '0', limit }) {
+export async function findRedisKeys(bucket, prefix, { cursor = '0', limit }, signal) {
   const pattern = `${atob(prefix).replace(/[*?[\]\\]/g, '\\$&')}*`;
-  const [[next, names]] = await execute(bucket, ['SCAN', cursor, 'MATCH', pattern, 'COUNT', prefix ? SEARCHED_KEYS : limit]);
+  const [[next, names]] = await execute(bucket, [['SCAN', cursor, 'MATCH', pattern, 'COUNT', prefix ? SEARCHED_KEYS : limit]], signal);
   return { items: names.sort().map((name) => ({ key: btoa(name) })), cursor: cursorOf(next) };
 }
 
@@ -102,8 +103,8 @@ const COLLECTIONS = {
  * @returns {Promise<import('./key.js').Content>}
  */
 export async function readRedisKey({ bucket, key }, bytesMax) {
-  const run = async (command, ...words) => (await execute(bucket, [command, atob(key), ...words]))[0];
-  const [type, expiry] = await execute(bucket, ['TYPE', atob(key)], ['PEXPIRETIME', atob(key)]);
+  const run = async (command, ...words) => (await execute(bucket, [[command, atob(key), ...words]]))[0];
+  const [type, expiry] = await execute(bucket, [['TYPE', atob(key)], ['PEXPIRETIME', atob(key)]]);
   if (type === 'none') return { isMissing: true };
   const facts = [['Type', type], ['Expires', format.expiry(Math.max(expiry, 0))]];
   if (type !== 'string') {

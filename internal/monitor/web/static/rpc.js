@@ -17,8 +17,8 @@ export function useLogin(user, password) {
 }
 
 /** call runs a method such as "Admin/Status". */
-export const call = (method, request = {}) =>
-  send(`rpc/ringd.v1.${method}`, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(request) });
+export const call = (method, request = {}, signal = undefined) =>
+  send(`rpc/ringd.v1.${method}`, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(request), signal });
 
 /** send makes a request with the options of fetch, and reads the answer. If the member refuses, the error has the HTTP status. */
 export async function send(url, options, read = (response) => response.json()) {
