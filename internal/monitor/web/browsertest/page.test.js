@@ -440,6 +440,18 @@ function withData() {
     assert.equal((await visitor.texts('#key-content pre')).join(''), 'x'.repeat(600_000));
   });
 
+  it('reads fewer entries of a collection if a page of them is too large for one answer', async () => {
+    const large = 'x'.repeat(400_000);
+    for (const id of numbered('', 1, 51)) await cluster.redis(['SELECT', 2], ['RPUSH', 'list', id + large], ['XADD', 'stream', `${id}-0`, 'f', large]);
+    for (const [key, column, last] of [['list', 'Index', '9'], ['stream', 'ID', '10-0']]) {
+      await visitor.visit('key', { type: 'redis', bucket: '2', key });
+      await visitor.sees('#key-content .pages', /Search on1 to 5$/);
+      await nextEntries();
+      await visitor.sees('#key-content .pages', /Search on1 to 10$/);
+      assert.equal((await visitor.texts(`td[data-label=${column}]`)).at(-1), last);
+    }
+  });
+
   it("names Redis' busiest keys as their application does", async () => {
     await cluster.ringctl('put', 'lookalike', 'cd4bed7f:greeting', 'no key of Redis');
     await visitor.goTo('top');

@@ -25,6 +25,7 @@ export class Pager {
   /**
    * open shows the first page of a source, which has:
    *  - read({cursor, limit}, signal), which returns {items, cursor}. Only the last answer has no cursor.
+   *    After an answer with isLarge, the pager reads on only if a person asks for it.
    *  - show(items), which returns the elements of a page, and empty, the words for a listing without items.
    *  - optionally complete(item, signal), which adds to an item of the page. It runs for one item at a time.
    */
@@ -69,9 +70,10 @@ export class Pager {
     const end = performance.now() + READING_MS_MAX;
     while (listing.hasMore && pageOf(listing).length < PAGE_ITEMS && performance.now() < end) {
       if (listing.answers > 0) this.show();
-      const { items, cursor } = await listing.source.read({ cursor: listing.cursor, limit: PAGE_ITEMS }, signal);
+      const { items, cursor, isLarge } = await listing.source.read({ cursor: listing.cursor, limit: PAGE_ITEMS }, signal);
       signal.throwIfAborted();
       Object.assign(listing, { items: listing.items.concat(items), cursor, hasMore: Boolean(cursor), answers: listing.answers + 1 });
+      if (isLarge) return;
     }
   }
 

@@ -72,14 +72,24 @@ const scan = (command, itemsOf) => async (run, { cursor = '0', limit }) => {
   return { items: itemsOf(found), cursor: cursorOf(next) };
 };
 
-const range = (command, ...options) => async (run, { cursor = 0, limit }) => {
-  const found = await run(command, cursor, cursor + limit, ...options); // one more than the limit, if there are more
-  return { items: found.slice(0, limit).map((item, i) => [cursor + i, item].flat()), cursor: found.length > limit && cursor + limit };
+const range = (command, ...options) => async (run, { cursor = 0, limit, length }) => {
+  const found = await run(command, cursor, cursor + limit - 1, ...options);
+  return { items: found.map((item, i) => [cursor + i, item].flat()), cursor: cursor + limit < length && cursor + limit };
 };
 
 async function streamRange(run, { cursor = '-', limit }) {
-  const found = await run('XRANGE', cursor, '+', 'COUNT', limit + 1);
-  return { items: found.slice(0, limit), cursor: found[limit]?.[0] };
+  const found = await run('XRANGE', cursor, '+', 'COUNT', limit);
+  return { items: found, cursor: found.length === limit && `(${found.at(-1)[0]}` };
+}
+
+/** readFitting reads a page of a collection. If that is too large for one answer, it reads fewer entries. */
+async function readFitting(read, run, page) {
+  try {
+    return await read(run, page);
+  } catch (error) {
+    if (page.limit === 1 || !error.message.includes('one answer can carry')) throw error;
+    return { ...(await readFitting(read, run, { ...page, limit: Math.ceil(page.limit / 10) })), isLarge: true };
+  }
 }
 
 const cell = (bytes) => storedCell(btoa(bytes));
@@ -108,10 +118,11 @@ export async function readRedisKey({ bucket, key }, bytesMax) {
   if (type === 'none') return { isMissing: true };
   const facts = [['Type', type], ['Expires', format.expiry(Math.max(expiry, 0))]];
   if (type !== 'string') {
-    const { length, read, columns } = COLLECTIONS[type];
+    const { length: lengthCommand, read, columns } = COLLECTIONS[type];
+    const length = Number(await run(lengthCommand));
     return {
-      facts: [...facts, ['Length', format.number(await run(length))]],
-      entries: { read: (page) => read(run, page), show: (items) => table(items, columns), empty: 'It has no entries.' },
+      facts: [...facts, ['Length', format.number(length)]],
+      entries: { read: (page) => readFitting(read, run, { ...page, length }), show: (items) => table(items, columns), empty: 'It has no entries.' },
     };
   }
   const size = Number(await run('STRLEN'));
