@@ -7,7 +7,7 @@ import * as format from './format.js';
 import { KeyReader } from './key.js';
 import { Pager } from './pager.js';
 import { note, problem, table } from './parts.js';
-import { countRedisKeys, findRedisKeys, REDIS_TYPE } from './redis.js';
+import { countRedisKeys, findRedisKeys, isDatabase, REDIS_TYPE } from './redis.js';
 import { call } from './rpc.js';
 import { fillNames, storedName, storedText, typedName } from './stored.js';
 
@@ -103,10 +103,20 @@ async function loadTypes() {
 const choice = (from, field, value, label) =>
   html('a', { class: 'choice', href: href({ ...from, [field]: value }), 'aria-current': place[field] === value && 'true' }, label);
 
+const PURPOSES = new Map([
+  [REDIS_TYPE, "Redis' keys, with a bucket for each database"],
+  ['redis-pages', 'internal: the pages of large Redis keys'],
+  ['feed-groups', 'internal: the positions of feed readers, and the results of requests with idempotency keys'],
+  ['service-timers', 'internal: the timers of services'],
+]);
+
+// The data types whose names in ringctl are not those of the protocol.
+const KIND_NAMES = { DATA_KIND_GROW_SET: 'gset', DATA_KIND_HYPER_LOG_LOG: 'hll' };
+
 function describeType({ name, data, strict, lastWriteWins, separator, ordered, indexes }) {
-  if (name === REDIS_TYPE) return "Redis' keys, with a bucket for each database";
+  if (PURPOSES.has(name)) return PURPOSES.get(name);
   return [
-    data?.replace('DATA_KIND_', '').toLowerCase() ?? 'values',
+    KIND_NAMES[data] ?? data?.replace('DATA_KIND_', '').toLowerCase() ?? 'values',
     strict && ', strict',
     lastWriteWins && ', last write wins',
     ordered && ', ordered',
@@ -124,7 +134,8 @@ function openBuckets() {
   buckets.open({
     async read({ cursor }, signal) {
       const page = await listBuckets(bucketType, cursor, signal);
-      return { ...page, items: page.items.filter(({ bucket }) => storedName(bucket).textContent.toLowerCase().includes(sought.toLowerCase())) };
+      const shown = page.items.filter(({ bucket }) => bucketType !== REDIS_TYPE || isDatabase(bucket));
+      return { ...page, items: shown.filter(({ bucket }) => storedName(bucket).textContent.toLowerCase().includes(sought.toLowerCase())) };
     },
     show: (rows) => table(rows, {
       Bucket: ({ bucket }) => choice(from, 'bucket', bucket, storedName(bucket)),

@@ -33,7 +33,10 @@ export function duration(seconds = 0) {
 const TIME_FIELDS = { year: 'numeric', month: '2-digit', day: '2-digit', hour: '2-digit', minute: '2-digit', second: '2-digit', timeZoneName: 'short' };
 
 /** time shows a moment in the browser's time zone, as 2026-01-31 23:59:00 CET. */
-export const time = (unixMs) => new Date(Number(unixMs)).toLocaleString('sv', TIME_FIELDS);
+export function time(unixMs) {
+  const date = new Date(Number(unixMs));
+  return Number.isNaN(date.getTime()) ? `${unixMs} ms after 1970` : date.toLocaleString('sv', TIME_FIELDS); // a Date ends in the year 275760
+}
 
 export const expiry = (unixMs) => (unixMs ? time(unixMs) : 'never');
 

@@ -24,6 +24,7 @@ import { fillNames, storedCell, storedName, storedText, storedValue, typedName }
  */
 
 const UNASKED_BYTES_MAX = 256 << 10; // larger values are loaded only after a click
+const REDIS_COPIES = "This table shows the record that all Redis keys with the same hash tag share. A large key's content is in further records, which it does not compare.";
 const NOT_FOUND = 'Not found. The key was never written, was deleted or has expired.';
 
 /** KeyReader shows one key at a time in an element. */
@@ -181,7 +182,7 @@ async function inspect(key) {
   return [
     html('p', {}, link({ view: 'overview', partition }, `Partition ${partition}`), '. ',
       answers.length > 0 && state(agree ? 'well' : 'warning', `${answers.length} of ${copies.length} owners answered, and they ${agree ? 'agree' : 'differ'}${extent}.`)),
-    key.bucketType === REDIS_TYPE && note("Redis' keys with the same hash tag are stored as one value, which this table shows."),
+    key.bucketType === REDIS_TYPE && note(REDIS_COPIES),
     table(copies, {
       Owner: ({ member }) => member?.name,
       Size: ({ error, size }) => (error ? '–' : format.bytes(size)),

@@ -12,6 +12,12 @@ const SEARCHED_KEYS = 5000; // by one SCAN with a prefix; it looks at keys in th
 const PIECE_BYTES = 4 << 20; // of a string, in one reply
 
 /**
+ * isDatabase reports whether a bucket has Redis' keys. Others hold such things as its scripts.
+ * @param {string} bucket in base64
+ */
+export const isDatabase = (bucket) => /^(0|[1-9]\d?)$/.test(atob(bucket));
+
+/**
  * execute runs commands as one transaction, and returns their replies.
  * @param {string} bucket in base64
  * @param {(string | number)[][]} commands
@@ -19,7 +25,7 @@ const PIECE_BYTES = 4 << 20; // of a string, in one reply
  */
 async function execute(bucket, commands, signal) {
   const database = atob(bucket);
-  if (!/^(0|[1-9]\d?)$/.test(database)) throw new Error('The bucket of a Redis key is the number of its database, such as 0.');
+  if (!isDatabase(bucket)) throw new Error('The bucket of a Redis key is the number of its database, such as 0.');
   const transactions = [{ commands: commands.map((words) => ({ arguments: words.map((word) => btoa(`${word}`)) })) }];
   const { results: [{ replies, error }] } = await call('Redis/Execute', { database, transactions }, signal);
   if (error) throw new Error(error.message);
@@ -116,7 +122,7 @@ export async function readRedisKey({ bucket, key }, bytesMax) {
   const run = async (command, ...words) => (await execute(bucket, [[command, atob(key), ...words]]))[0];
   const [type, expiry] = await execute(bucket, [['TYPE', atob(key)], ['PEXPIRETIME', atob(key)]]);
   if (type === 'none') return { isMissing: true };
-  const facts = [['Type', type], ['Expires', format.expiry(Math.max(expiry, 0))]];
+  const facts = [['Type', type], ['Expires', format.expiry(expiry > 0 && expiry)]];
   if (type !== 'string') {
     const { length: lengthCommand, read, columns } = COLLECTIONS[type];
     const length = Number(await run(lengthCommand));

@@ -55,12 +55,17 @@ export const visible = (text = '', marked = MARKED_IN_NAMES) => text.split(marke
 
 export const storedText = (text) => html('span', { class: 'stored' }, visible(text));
 
+const isPrintable = (byte) => byte > 31 && byte < 127;
+
+/** escapeBinary returns printable ASCII as it is, and the backslash and other bytes as escapes. */
+const escapeBinary = (bytes) => Array.from(bytes, (byte) => (isPrintable(byte) && byte !== 92 ? String.fromCharCode(byte) : escapeByte(byte))).join('');
+
 /** escapeName returns a name with escapes for the bytes that a person can't see or type. */
 function escapeName(base64) {
   const bytes = fromBase64(base64);
   const text = decode(bytes);
   if (text !== null) return text.replace(ESCAPED_IN_TYPING, escapeCharacter);
-  return [...bytes].map((byte) => (byte > 31 && byte < 127 && byte !== 92 ? String.fromCharCode(byte) : escapeByte(byte))).join('');
+  return escapeBinary(bytes);
 }
 
 /**
@@ -111,14 +116,15 @@ function partsOf(text) {
   return parts;
 }
 
-/** storedValue shows a value: as text if it is text, and otherwise in hex. The further parts of a long one are folded. */
+/** storedValue shows a value: as text, with escapes if most of it is text, or else in hex. The further parts of a long one are folded. */
 export function storedValue(base64 = '') {
   const bytes = fromBase64(base64);
   const text = bytes.includes(0) ? null : decode(bytes);
-  const [first = '', ...further] = partsOf(text ?? Array.from(bytes, hex).join(' '));
+  const isMostlyText = text === null && 2 * bytes.filter(isPrintable).length > bytes.length;
+  const [first = '', ...further] = partsOf(text ?? (isMostlyText ? escapeBinary(bytes) : Array.from(bytes, hex).join(' ')));
   const box = (part) => html('pre', { tabindex: 0 }, text === null ? part : visible(part, MARKED_IN_VALUES));
   return [
-    text === null && html('small', {}, 'Binary, shown in hex'),
+    text === null && html('small', {}, isMostlyText ? 'Binary, shown with \\xff for a byte' : 'Binary, shown in hex'),
     box(first),
     further.map((part, i) => html('details', {}, html('summary', {}, `Part ${i + 2} of ${further.length + 1}`), box(part))),
   ];
