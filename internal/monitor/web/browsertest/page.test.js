@@ -322,6 +322,7 @@ function withData() {
     await visitor.choose('keys', '\\xff+&');
     await visitor.press('#data-value .heading a');
     await visitor.page.reload();
+    await visitor.isAt('#key-copies');
     await visitor.press('#key-form button'); // the form has to spell the same bytes
     await visitor.sees('#key-content pre', 'binary');
     assert.equal(await visitor.page.inputValue('[name=key]'), '\\xff+&');
@@ -475,6 +476,9 @@ function withData() {
       assert.ok(['greeting', 'user', 'cd4bed7f:greeting'].every((name) => names.includes(name)), names.join());
     });
     await visitor.sees('#top-lists p', 'hash tag');
+    await visitor.page.locator('#top-lists a[href="#data?type=redis&bucket=0"]').first().waitFor();
+    await visitor.page.click('#top-lists a:text("cd4bed7f:greeting")');
+    await visitor.sees('#key-content pre', 'no key of Redis');
   });
 
   onEachScreen(visitor, 'shows data types, and text as it was written', async (screen) => {
@@ -511,6 +515,7 @@ function withData() {
     await visitor.choose('buckets', 'large');
     await visitor.isAt('#data-bucket');
     await visitor.find({ prefix: '07' });
+    await visitor.sees('#data-keys', '1 to 50');
     await visitor.choose('keys', '0701');
     await visitor.isAt('#data-value');
     await page.reload();
@@ -518,7 +523,7 @@ function withData() {
     await visitor.isAt('#data-value');
 
     await visitor.press('#data-value .heading a');
-    await visitor.isAt('#key-result');
+    await visitor.isAt('#key-copies');
     const partition = await page.textContent('#key-owners a');
     await visitor.press('#key-owners a');
     await visitor.isAt('#ring-owners');
@@ -537,6 +542,27 @@ function withData() {
 
     await visitor.visit('overview', { partition: 999 });
     await visitor.sees('#ring-owners', /^There is no partition 999: use 0 to 63.$/);
+  });
+
+  onEachScreen(visitor, "moves to a key's owners, and back to the key's page of the listing", async () => {
+    await visitor.visit('key', { type: 'sets', bucket: 'b', key: 'k' });
+    await visitor.isAt('#key-result');
+    await visitor.visit('data', { type: 'sets', bucket: 'b', key: 'k' });
+    await visitor.sees('#data-value td', 'e150');
+    await visitor.press('#data-value .heading a');
+    await visitor.sees('#key-content td', 'e150');
+    await visitor.isAt('#key-copies');
+
+    await visitor.visit('data', { type: 'history', bucket: 'orders' });
+    await visitor.sees('#data-keys', '1 to 50');
+    await next('keys');
+    await visitor.choose('keys', 'ann/52');
+    await visitor.press('#data-value .heading a');
+    await visitor.isAt('#key-copies');
+    await visitor.page.goBack();
+    await visitor.sees('#data-value pre', 'of ann/52');
+    await visitor.page.goBack();
+    await visitor.isAt('#data-keys a[href$="key=ann%2f52"]');
   });
 
   it('replaces a heading that is selected', async () => {

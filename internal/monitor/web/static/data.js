@@ -32,7 +32,10 @@ const bucketPlace = () => ({ ...typePlace(), bucket: place.bucket });
 const searchPlace = () => ({ ...place, key: undefined });
 
 export function startDataView() {
-  byId('data-reload').addEventListener('click', () => openDataView(here(), { isNewView: true }));
+  byId('data-reload').addEventListener('click', () => {
+    listed = {};
+    openDataView(here(), { isNewView: true });
+  });
   bucketsForm.addEventListener('submit', (event) => {
     event.preventDefault();
     listed.buckets = undefined;
@@ -54,12 +57,13 @@ export function startDataView() {
 export async function openDataView(wanted, { isNewView }) {
   const mine = { type: 'default', ...wanted };
   place = mine;
-  if (isNewView) listed = {};
+  // Back from another view to a key finds the page of the listing from which the key was opened.
+  if (isNewView) listed = place.key === undefined ? {} : { keys: listed.keys };
   if (listed.buckets !== href(typePlace())) {
     buckets.close();
     byId('data-bucket').hidden = true;
     byId('data-value').hidden = true;
-    listed = {};
+    listed.buckets = undefined;
     const loaded = await loadTypes();
     if (place !== mine) return;
     render(byId('data-types'), loaded);

@@ -61,7 +61,7 @@ export class KeyReader {
       content.facts && facts(content.facts),
       content.unloadedBytes > 0 && html('button', {}, `Load ${format.bytes(content.unloadedBytes)} of values`),
       content.values);
-    if (content.entries) this.#entries.open(content.entries);
+    if (content.entries) await this.#entries.open(content.entries);
   }
 }
 
@@ -73,7 +73,7 @@ const keyAt = ({ type = 'default', bucket, key }) => ({ bucketType: type, bucket
 
 /** @param {import('./address.js').Place} place */
 const linkToOtherView = ({ view, type, bucket, key }) =>
-  (view === 'key' ? link({ view: 'data', type, bucket }, 'Its bucket') : link({ view: 'key', type, bucket, key }, 'Its owners'));
+  (view === 'key' ? link({ view: 'data', type, bucket }, 'Its bucket') : link({ view: 'key', type, bucket, key, show: 'owners' }, 'Its owners'));
 
 const form = formById('key-form');
 const keyViewReader = new KeyReader(byId('key-content'));
@@ -95,10 +95,12 @@ export async function openKeyView(place) {
   if (byId('key-result').hidden) return;
   render(byId('key-owners'), note('Asking the owners…'));
   // A user may be allowed to read but not to inspect, and inspecting works without a quorum. So each part fails alone.
-  keyViewReader.read(place);
+  const reading = keyViewReader.read(place);
   reveal(byId('key-result'));
   const owners = await inspect(keyAt(place)).catch(problem);
   if (opened === place) render(byId('key-owners'), owners);
+  await reading; // the value stands above the owners, and moves them
+  if (opened === place && place.show === 'owners') reveal(byId('key-copies'));
 }
 
 /**

@@ -31,7 +31,7 @@ export class Pager {
    */
   open(source) {
     this.#listing = { source, items: [], cursor: undefined, hasMore: true, start: 0 };
-    this.#turnTo(0);
+    return this.#turnTo(0);
   }
 
   close() {

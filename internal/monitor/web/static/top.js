@@ -8,13 +8,22 @@ import { call } from './rpc.js';
 import { storedName, storedText } from './stored.js';
 import { atLeast } from './totals.js';
 
+const bucketPlace = ({ bucketType, bucket = '' }) => ({ type: bucketType, bucket });
+
+const describeName = ({ key, shortened }) => [storedName(key.key), shortened && html('small', {}, 'shortened')];
+
+/** describeKey links to a row's key, unless the row has only a part of its name, or a hash tag. */
+function describeKey(row) {
+  if (row.shortened || row.key.bucketType === REDIS_TYPE) return describeName(row);
+  return link({ view: 'key', ...bucketPlace(row.key), key: row.key.key }, describeName(row));
+}
+
 const BUCKET = {
   Type: ({ key }) => key.bucketType ?? 'default',
-  Bucket: ({ key }) => storedName(key.bucket),
+  Bucket: ({ key, shortened }) => (shortened ? storedName(key.bucket) : link({ view: 'data', ...bucketPlace(key) }, storedName(key.bucket))),
 };
-const KEY = { Key: ({ key, shortened }) => [storedName(key.key), shortened && html('small', {}, 'shortened')] };
 const PARTITION = { Partition: ({ partition = 0 }) => link({ view: 'overview', partition }, partition) };
-const COLLECTION = { ...BUCKET, Collection: KEY.Key, ...PARTITION };
+const COLLECTION = { ...BUCKET, Collection: describeName, ...PARTITION };
 const LOAD = {
   Work: (row) => format.rate(row.workPerSecond),
   Requests: (row) => format.rate(row.requestsPerSecond),
@@ -53,7 +62,7 @@ export async function refreshTop() {
         table(top.quotas, QUOTA, (row) => JSON.stringify([row.bucketType, row.bucket, row.prefix]))),
       top.users && list('Users', top.users, { User: (row) => storedText(row.user) }),
       list('Bucket types', top.bucketTypes, { Type: BUCKET.Type }),
-      list('Keys', top.keys, { ...BUCKET, ...KEY, ...PARTITION }),
+      list('Keys', top.keys, { ...BUCKET, Key: describeKey, ...PARTITION }),
       top.keys?.some(({ key }) => key.bucketType === REDIS_TYPE) && note(REDIS_ROWS),
       top.collections && list('Collections', top.collections, COLLECTION),
       list('Buckets', top.buckets, BUCKET),
