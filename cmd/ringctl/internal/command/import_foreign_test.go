@@ -2,10 +2,15 @@ package command
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
+	"google.golang.org/grpc/codes"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
 func TestImportOfOtherStoresExports(t *testing.T) {
@@ -96,6 +101,37 @@ func TestImportOfDynamoDBScansAndBatches(t *testing.T) {
 		s.fails(exit.Failed, c.says, importOf(t, "b", withItems(c.text), c.flags)...)
 	}
 	s.holds("b", "")
+}
+
+func TestResumedImportHasOneFormOfKeys(t *testing.T) {
+	const text = `{"pk":{"S":"a"},"sk":{"N":"9"}}` + "\n" + `{"pk":{"S":"a"},"sk":{"N":"12"}}` + "\n"
+	s := startReal(t)
+	for _, c := range []struct {
+		bucket, flag, keys string
+		isOf08             bool
+	}{
+		{"new", "", "new/p0019. new/p00212.", false},
+		{"old", "--sort-keys plain", "old/12 old/9", true},
+	} {
+		args := importOf(t, c.bucket, strings.ReplaceAll(text, `"a"`, `"`+c.bucket+`"`), "--key pk --key sk --unwrap dynamodb")
+		withFlag := slices.Concat(args, strings.Fields(c.flag))
+		s.member.setHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
+			if strings.Contains(string(r.GetPut().GetKey().GetKey()), "12") {
+				return fakecluster.Refuse(codes.InvalidArgument, "refused")
+			}
+			return nil
+		})
+		s.fails(exit.Failed, "refused", withFlag...)
+		s.member.setHook(nil)
+		if journal := args[1] + journalSuffix; c.isOf08 {
+			write(t, journal, strings.Replace(readFile(t, journal), `"sort_keys":"plain",`, "", 1))
+			s.fails(exit.Failed, "give --sort-keys plain to resume", args...)
+		}
+		mentions(t, s.ok(withFlag...), "1 stored, 0 failed, 1 lines done with before")
+		if got := strings.Join(strings.Fields(s.ok("keys", c.bucket, "--sorted")), " "); got != c.keys {
+			t.Errorf("the keys are %s, want %s", got, c.keys)
+		}
+	}
 }
 
 func TestNumericSortKeysKeepTheirOrder(t *testing.T) {

@@ -1,9 +1,12 @@
 package importing
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 
@@ -23,6 +26,20 @@ type Target struct {
 	// Rows holds the options for reading a CSV or TSV table. They are part of the target because
 	// different options produce different keys and values from the same source.
 	Rows table.Options `json:"rows,omitzero"`
+}
+
+// encode returns t as a journal has it, and as a journal of release 0.8 has it. The two differ for keys
+// of several parts, because 0.8 has no --sort-keys, and its keys may differ from today's default.
+func (t Target) encode() (target, unmarked []byte, err error) {
+	if len(t.Rows.Keys) > 1 {
+		t.Rows.SortKeys = cmp.Or(t.Rows.SortKeys, "default")
+	}
+	if target, err = json.Marshal(t); err != nil {
+		return nil, nil, err
+	}
+	t.Rows.SortKeys = ""
+	unmarked, err = json.Marshal(t)
+	return target, unmarked, err
 }
 
 // Journal records the progress of an import in a file. It belongs to one source and one target. Any other
@@ -54,7 +71,7 @@ const journalVersion = 2
 // fresh is set, it starts a new one. The returned note tells the user what was found, and may be
 // empty.
 func OpenJournal(path string, s *Source, t Target, fresh bool) (j *Journal, note string, err error) {
-	target, err := json.Marshal(t)
+	target, unmarked, err := t.encode()
 	if err != nil {
 		return nil, "", err
 	}
@@ -72,8 +89,10 @@ func OpenJournal(path string, s *Source, t Target, fresh bool) (j *Journal, note
 	switch {
 	case json.Unmarshal(src, &found) != nil || found.Version != journalVersion:
 		return j, path + " is no journal that this ringctl can read: starting over", nil
-	case found.Source != s.Identity || string(found.Target) != string(target):
+	case found.Source != s.Identity || (!bytes.Equal(found.Target, target) && !bytes.Equal(found.Target, unmarked)):
 		return j, path + " is of another import, or the source has changed: starting over", nil
+	case !bytes.Equal(found.Target, target) && t.Rows.SortKeys != table.SortKeysPlain:
+		return nil, "", fmt.Errorf("%s is of release 0.8, which wrote numbers in keys as plain digits: give --sort-keys plain to resume, or delete the imported keys and give --from-start", path)
 	}
 	j.state = found
 	return j, "", nil

@@ -52,7 +52,7 @@ func (o Options) Validate() error {
 	if o.KeySeparator != "" && (len(o.Keys) < 2 || !utf8.ValidString(o.KeySeparator)) {
 		return errors.New("--key-separator must be UTF-8, and applies only to a key of several parts: give --key at least twice")
 	}
-	if o.SortKeys != "" && (len(o.Keys) < 2 || o.SortKeys != sortKeysOrdered && o.SortKeys != sortKeysPlain) {
+	if o.SortKeys != "" && (len(o.Keys) < 2 || o.SortKeys != SortKeysOrdered && o.SortKeys != SortKeysPlain) {
 		return errors.New("--sort-keys must be ordered or plain, and applies only to a key of several parts: give --key at least twice")
 	}
 	if o.Quoting != "" && o.Quoting != "csv" && !o.plain() && o.escapeLayers() == 0 {

@@ -4,15 +4,15 @@ import "github.com/ringd/ringd/cmd/ringctl/internal/lines"
 
 // The values of --sort-keys.
 const (
-	sortKeysOrdered = "ordered"
-	sortKeysPlain   = "plain"
+	SortKeysOrdered = "ordered"
+	SortKeysPlain   = "plain"
 )
 
 // KeyForm returns how the keys of rows in the dialect d are formed. Unless --sort-keys says otherwise,
 // numbers keep their order if the rows are from a store that sorts by them: DynamoDB or Cassandra.
 func (o Options) KeyForm(d lines.Dialect) lines.KeyForm {
 	hasSortKeys := d == lines.DynamoDB || o.escapeLayers() > 0
-	isOrdered := o.SortKeys == sortKeysOrdered || (o.SortKeys == "" && hasSortKeys)
+	isOrdered := o.SortKeys == SortKeysOrdered || (o.SortKeys == "" && hasSortKeys)
 	return lines.KeyForm{Fields: o.Keys, Separator: o.KeySeparator, IsOrdered: isOrdered && len(o.Keys) > 1}
 }
 
