@@ -150,6 +150,8 @@ func TestNumericSortKeysKeepTheirOrder(t *testing.T) {
 		{`{"doc":{"N":"7"},"v":{"S":"%s"}}`, "9 12", key + "--unwrap dynamodb", "7/12 7/9", ""},
 		{`{"Item":{"doc":{"N":"7"},"v":{"B":"%s"}}}`, "AA==", key + "--unwrap dynamodb", "", "v: is binary"},
 		{`{"doc":7,"v":%s}`, numbers, key + "--sort-keys ordered", ordered, ""},
+		{`{"doc":7,"v":%s}`, "9 12", key, "7/12 7/9", "--sort-keys ordered keeps"},
+		{`{"doc":7,"v":{"$numberLong":"%s"}}`, "9 12", key + "--unwrap mongodb", "7/12 7/9", "--sort-keys ordered keeps"},
 		{"7,%s\n", numbers, cqlsh, ordered, `"p00212."`},
 		{"7,%s\n", "9 12", cqlsh + " --column v:text", "7/12 7/9", ""},
 		{"7,%s\n", "9 1234567890123456", cqlsh, "", "give --column v:number or --column v:text"},

@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
+	"github.com/ringd/ringd/cmd/ringctl/internal/table"
 )
 
 // readLines yields an item for each line, numbered as an editor shows them. A malformed line yields
@@ -70,7 +71,10 @@ func (t *textSource) itemOf(number int64, name, kind string, object []byte, long
 	case len(object) == 0:
 		item.Blank = true
 	default:
-		item.Entry, item.Err = t.parseObject(object)
+		item.Entry, item.Err = t.parseObject(object, &t.options)
+		if item.Err == nil {
+			t.orderChecked.Do(func() { t.checkOrder(object, item.Entry.Key) })
+		}
 	}
 	if item.Err != nil && t.options.Unwrap == "" && itemList.Match(object) {
 		item.Err = fmt.Errorf("%w; if this is a scan or batch of DynamoDB, give --unwrap dynamodb and --key", item.Err)
@@ -78,8 +82,18 @@ func (t *textSource) itemOf(number int64, name, kind string, object []byte, long
 	return item
 }
 
-func (t *textSource) parseObject(object []byte) (e lines.Entry, err error) {
-	o := &t.options
+// checkOrder sets losesOrder if --sort-keys is not given, and "ordered" would give an object another key.
+func (t *textSource) checkOrder(object []byte, key string) {
+	o := t.options
+	if o.SortKeys != "" || len(o.Keys) < 2 {
+		return
+	}
+	o.SortKeys = table.SortKeysOrdered
+	ordered, err := t.parseObject(object, &o)
+	t.losesOrder.Store(err == nil && ordered.Key != key)
+}
+
+func (t *textSource) parseObject(object []byte, o *table.Options) (e lines.Entry, err error) {
 	switch {
 	case o.Unwrap != "":
 		return o.Unwrap.ParseRow(object, o.KeyForm(o.Unwrap), true)

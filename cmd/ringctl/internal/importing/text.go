@@ -11,6 +11,7 @@ import (
 	"io"
 	"iter"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
@@ -31,6 +32,9 @@ type textSource struct {
 	dialect atomic.Value
 	// isPartial is true once a scan or batch has ended, and has said that DynamoDB has further items.
 	isPartial atomic.Bool
+	// losesOrder is true if a key has a number that sorts as text. Only one object is checked.
+	losesOrder   atomic.Bool
+	orderChecked sync.Once
 
 	// The remaining fields are set by textSource.examine.
 	layout jsonLayout
@@ -158,6 +162,9 @@ func (t *textSource) notes() (notes []string) {
 	}
 	if t.isPartial.Load() {
 		notes = append(notes, t.name+" ends with a NextToken, LastEvaluatedKey or UnprocessedKeys: DynamoDB has more items than this file")
+	}
+	if t.losesOrder.Load() {
+		notes = append(notes, "in the keys, numbers sort as text, with 10 before 9: --sort-keys ordered keeps the order of numbers")
 	}
 	if t.table != nil {
 		notes = append(notes, t.table.Notes()...)
