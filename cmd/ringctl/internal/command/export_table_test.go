@@ -71,6 +71,10 @@ func TestExportSurvivesASpreadsheet(t *testing.T) {
 	mentions(t, errOut, "line 3 looks like a row of totals")
 
 	s.fails(exit.Failed, "a spreadsheet has rounded", importOf(t, "d.csv", "$key,v\n1.23456789012346E+018,a\n", "")...)
+	for _, c := range [][2]string{{"$key", ""}, {"id", "--key id"}} {
+		_, _, errOut = s.run(importOf(t, "rounded.csv", c[0]+",account\nann,1.53456789012346E+018\n", c[1])...)
+		mentions(t, errOut, `if column "account" has ids, a spreadsheet has rounded them`)
+	}
 	s.ok(importOf(t, "d.csv", "id,decade\na,'90\n", "--key id")...)
 	s.holds("d", `{"key":"a","value":{"id":"a","decade":"'90"}}`)
 }

@@ -17,6 +17,8 @@ type columnStats struct {
 	// The field marked is the first number that contains a point or a comma. The field doubtful is the
 	// first in which that character could separate either decimals or thousands, as in 1.234.
 	marked, doubtful exampleCell
+	// rounded is the first cell that looks like an id that a spreadsheet has rounded.
+	rounded exampleCell
 	// point and comma are the first cells that imply a decimal point and a decimal comma.
 	point, comma exampleCell
 }

@@ -89,6 +89,12 @@ func (t *Table) check(row Row) error {
 	return nil
 }
 
+// looksRounded reports whether a cell of column c may be an id that a spreadsheet has rounded. That is
+// ruled out if the user has chosen the column's type, or if the table is one of cqlsh.
+func (t *Table) looksRounded(c *column, cell string) bool {
+	return !c.chosen && t.options.escapeLayers() == 0 && strings.Contains(cell, "E+") && rounded.MatchString(cell)
+}
+
 // key builds the key of a validated row from its --key columns. It returns "" if the keys come from
 // the special column $key.
 func (t *Table) key(row Row) (string, error) {
@@ -104,8 +110,8 @@ func (t *Table) key(row Row) (string, error) {
 		switch part := trim(row.cells[i]); {
 		case part == "":
 			return "", fmt.Errorf("column %q is empty: a key has at least 1 byte", c.name)
-		case !c.chosen && rounded.MatchString(part):
-			return "", fmt.Errorf("%.40s looks like an id that a spreadsheet has rounded: save all its digits, or give --column %s:text", part, c.name)
+		case t.looksRounded(c, part):
+			return "", fmt.Errorf("%.40s looks like an id that a spreadsheet has rounded: save all its digits, or give --column %s:text or --column %[2]s:number", part, c.name)
 		}
 		parts[n] = t.content(row, i)
 		if t.isSurveyed && t.isOrderedNumber(n) {

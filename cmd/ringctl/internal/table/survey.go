@@ -91,6 +91,9 @@ func (t *Table) observe(row Row) {
 		c := &t.columns[i]
 		if cell := c.content(row.cells[i]); cell != "" && (!c.chosen || c.kind == kindNumber) {
 			c.stats.add(row.Line, c.unpadded(cell))
+			if !c.ofLine && t.looksRounded(c, cell) {
+				c.stats.rounded.keepFirst(row.Line, cell)
+			}
 		}
 	}
 }
@@ -116,6 +119,10 @@ func (t *Table) decide() error {
 		}
 		if !c.ofLine && (c.chosen || c.stats.cells > 0) {
 			fields = append(fields, c.name+":"+string(c.kind))
+		}
+		if cell := c.stats.rounded; cell.found() {
+			t.notef("line %d: %s is stored as it is: if column %q has ids, a spreadsheet has rounded them",
+				cell.line, cell.quoted, c.name)
 		}
 		if cell := c.stats.other; !c.chosen && cell.found() && c.stats.mostlyNumbers() {
 			t.notef("column %q is stored as text, because line %d has %s (see --column and --decimal)",
