@@ -79,6 +79,23 @@ func TestExportSurvivesASpreadsheet(t *testing.T) {
 	s.holds("d", `{"key":"a","value":{"id":"a","decade":"'90"}}`)
 }
 
+func TestExportGuardsTextsThatASpreadsheetRewrites(t *testing.T) {
+	s := startReal(t)
+	guarded := []string{".5", "5.", "1,000,000", "(12)", "-.5", "50%", "$5", "5 €", "12:30", "1:30 pm", "1/2", "1-2", "'$5"}
+	var want string
+	for _, text := range append(guarded, "2026-01-31", "5 apples") {
+		want += fmt.Sprintf(`{"key":%q,"value":{"text":%[1]q}}`+"\n", text)
+	}
+	s.ok(importOf(t, "b.jsonl", want, "")...)
+	table := s.ok("export", "--bucket", "b", "--format", "csv")
+	for _, text := range guarded {
+		mentions(t, strings.ReplaceAll(table, `"`, ""), fmt.Sprintf("\n'%s,'%[1]s\n", text))
+	}
+	mentions(t, table, "\n2026-01-31,2026-01-31\n", "\n5 apples,5 apples\n")
+	s.ok(importOf(t, "c.csv", table, "")...)
+	s.holds("c", want)
+}
+
 // awkwardLines returns lines whose keys, names and values have the characters that mean something in a table.
 func awkwardLines(t *testing.T) string {
 	random := rand.New(rand.NewPCG(1, 2))

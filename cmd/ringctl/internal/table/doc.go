@@ -51,7 +51,7 @@ table without --key.
 
 A text that begins with =, +, - or @ gets a ' before it, so that no spreadsheet
 takes it for a formula. The same holds after a semicolon, tab or line break inside
-a cell. Whole numbers of over 11 digits get a ' too, and texts such as 007 or 1.10,
+a cell. Whole numbers of over 11 digits get a ' too, and texts such as 007 or 12:30,
 so that a spreadsheet keeps their digits. import removes that '.`
 
 const (

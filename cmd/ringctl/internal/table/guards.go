@@ -11,8 +11,9 @@ import (
 const (
 	// spreadsheetDigitsMax is the length of the longest whole number that Excel saves with all its digits.
 	spreadsheetDigitsMax = 11
-	// numeral matches what a spreadsheet reads as a number, apart from the sign.
-	numeral = `\d+([.,]\d+)?([eE][-+]?\d+)?$`
+	// numeral matches what a spreadsheet reads as a number, an amount, a time or a short date, apart from
+	// the sign. It leaves out dates such as 2026-01-31.
+	numeral = `([(\p{Sc}.,]*\d[\d.,:/%)\p{Sc} ]*([eE][-+]?\d+|[AaPp][Mm])?|\d\d?-\d\d?)$`
 	// formulaSigns lists the characters that start a spreadsheet formula. East Asian spreadsheets also
 	// accept the full-width forms.
 	formulaSigns = "-=+@－＝＋＠"
