@@ -703,6 +703,21 @@ function withAccounts() {
     await visitor.sees('#data-buckets [role=alert]', /lister.*list/);
     await visitor.checkLayout('data-denied');
   });
+
+  it('logs in at the address of a key, and calls the HTTP API only then', async (t) => {
+    const anonymous = [];
+    const note = (request) => {
+      if (request.url().includes('/v1/') && !request.headers().authorization) anonymous.push(request.url());
+    };
+    await visitor.visit('data', { bucket: 'carts', key: 'alice' });
+    await visitor.sees('#data-keys', 'alice');
+    visitor.page.on('request', note);
+    t.after(() => visitor.page.off('request', note));
+    await visitor.page.reload();
+    await visitor.logIn('admin', PASSWORD);
+    await visitor.sees('#data-value pre', 'secret');
+    assert.deepEqual(anonymous, []);
+  });
 }
 
 describe('the page', { concurrency: true }, () => {

@@ -5,6 +5,7 @@ import { estimateSize, findKeys, listBuckets } from './api.js';
 import { all, byId, formById, html, render } from './dom.js';
 import * as format from './format.js';
 import { KeyReader } from './key.js';
+import { needsLogin } from './login.js';
 import { Pager } from './pager.js';
 import { note, problem, table } from './parts.js';
 import { countRedisKeys, findRedisKeys, isDatabase, REDIS_TYPE } from './redis.js';
@@ -65,7 +66,7 @@ export async function openDataView(wanted, { isNewView }) {
     byId('data-value').hidden = true;
     listed.buckets = undefined;
     const loaded = await loadTypes();
-    if (place !== mine) return;
+    if (place !== mine || needsLogin()) return; // without a login, the HTTP API makes the browser ask for a password
     render(byId('data-types'), loaded);
     openBuckets();
   }

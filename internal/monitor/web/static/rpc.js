@@ -34,6 +34,7 @@ export async function send(url, options, read = (response) => response.json()) {
 
 async function exchange(url, { headers, signal, ...options }, read) {
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
+  const sentWith = authorization;
   let response, body;
   try {
     response = await fetch(url, {
@@ -48,7 +49,7 @@ async function exchange(url, { headers, signal, ...options }, read) {
     throw new Error(timeout.aborted ? 'The member took too long to answer.' : 'The member could not be reached.', { cause });
   }
   if (response.ok) return body;
-  if (response.status === 401) {
+  if (response.status === 401 && sentWith === authorization) { // the refusal of an older request must not end a newer login
     authorization = null;
     session.dispatchEvent(new Event('unauthenticated'));
   }
