@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"regexp"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
@@ -37,6 +38,14 @@ func AppendKeyset(buf []byte, tag string) []byte {
 	digest := sha256.Sum256([]byte(tag))
 	return hex.AppendEncode(append(buf, '#'), digest[:])
 }
+
+// IsKeyset reports whether AppendKeyset may have made a name.
+func IsKeyset(name string) bool {
+	_, hasTag := TagIn(name)
+	return hasTag || keysetOfLongTag.MatchString(name)
+}
+
+var keysetOfLongTag = regexp.MustCompile(`^[0-9a-f]{8}#[0-9a-f]{64}$`)
 
 // TagIn returns the hash tag in a name that AppendKeyset has made. It reports false for a long tag, of
 // which the name has only a digest, and for any other name.

@@ -119,6 +119,20 @@ func TestBackupOfLargeRedisKeys(t *testing.T) {
 		c.Talk("SELECT 3 => OK\nDBSIZE => 2\nHLEN hash => 500")
 	})
 
+	t.Run("inspect knows their names, and other commands say that they don't", func(t *testing.T) {
+		redistest.Dial(t, cluster.Member("m1").Endpoints().Redis).Talk("SELECT 4 => OK\nSET greeting hello => OK")
+		partitionOf := func(name string) string {
+			return strings.SplitN(s.ok("inspect", "4", name, "--bucket-type", "redis"), "\n", 2)[0]
+		}
+		if byName, stored := partitionOf("greeting"), partitionOf("cd4bed7f:greeting"); byName != stored {
+			t.Errorf("by its name the key is in %s, and by its record's in %s", byName, stored)
+		}
+		for _, line := range []string{"get 4 greeting", "count 4", "keys 4"} {
+			_, _, errOut := s.run(words(line + " --bucket-type redis")...)
+			mentions(t, errOut, "the records that store Redis' keys")
+		}
+	})
+
 	t.Run("other ways refuse", func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "export")
 		for _, line := range []string{"export --all", "export --bucket-type redis --bucket 0", "export --bucket-type redis-pages --bucket 0"} {

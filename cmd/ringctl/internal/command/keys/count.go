@@ -38,6 +38,7 @@ The size is left out for data types, and if you may not read the values. With
   ringctl count carts --estimate -o json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			noteRedisRecords(ctl, key.BucketType)
 			bucket, _, err := key.Read(args)
 			if err := cmp.Or(err, readBound(key, "--prefix", &prefix)); err != nil {
 				return err

@@ -52,6 +52,7 @@ key. --head and "-o json" show it.`,
   ringctl get photos cat.jpg > cat.jpg`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			noteRedisRecords(ctl, key.BucketType)
 			bucket, k, err := key.Read(args)
 			if err != nil {
 				return err

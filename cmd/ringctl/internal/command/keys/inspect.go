@@ -44,6 +44,7 @@ ballot begins with fffffffffffff0 in hex, and that of the promised with ffffffff
 			if err != nil {
 				return err
 			}
+			k = storedName(key.BucketType, bucket, k)
 			request := &ringdv1.InspectRequest{
 				Key: &ringdv1.Key{BucketType: key.BucketType, Bucket: []byte(bucket), Key: []byte(k)},
 			}

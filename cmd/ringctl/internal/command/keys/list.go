@@ -43,6 +43,7 @@ With "-o json" it prints an object a line: {"key":"..."} or {"key_b64":"..."}.`,
   ringctl keys carts -o json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			noteRedisRecords(ctl, key.BucketType)
 			bucket, _, err := key.Read(args)
 			if err != nil {
 				return err
