@@ -441,18 +441,6 @@ function withData() {
     assert.equal((await visitor.texts('#key-content pre')).join(''), 'x'.repeat(600_000));
   });
 
-  it("tells the members' own records from data, and shows odd values", async () => {
-    await cluster.redis(['SCRIPT', 'LOAD', 'return 1'], ['SELECT', 2], ['EVAL', "redis.call('SET', KEYS[1], 'Gr\\252\\223e', 'PXAT', '9000000000000000')", 1, 'odd']);
-    await cluster.ringctl('bucket-type', 'create', 'visitors', '--data=hll');
-    await visitor.visit('key', { type: 'redis', bucket: '2', key: 'odd' });
-    await seesTexts('#key-content dd, #key-content pre', ['string', '9000000000000000 ms after 1970', '5 B', 'Gr\\xfc\\xdfe']);
-    await visitor.sees('#key-owners', 'further records, which it does not compare');
-    await visitor.visit('data', { type: 'redis' });
-    await seesTexts('#data-buckets .choice', ['0', '1', '2']);
-    await visitor.sees('#data-types [data-key=redis-pages]', 'internal');
-    await visitor.sees('#data-types [data-key=visitors] td', /^hll$/);
-  });
-
   it('reads fewer entries of a collection if a page of them is too large for one answer', async () => {
     const large = 'x'.repeat(400_000);
     for (const id of numbered('', 1, 51)) await cluster.redis(['SELECT', 2], ['RPUSH', 'list', id + large], ['XADD', 'stream', `${id}-0`, 'f', large]);
@@ -463,6 +451,18 @@ function withData() {
       await visitor.sees('#key-content .pages', /Search on1 to 10$/);
       assert.equal((await visitor.texts(`td[data-label=${column}]`)).at(-1), last);
     }
+  });
+
+  it("tells the members' own records from data, and shows odd values", async () => {
+    await cluster.redis(['SCRIPT', 'LOAD', 'return 1'], ['SELECT', 2], ['EVAL', "redis.call('SET', KEYS[1], 'Gr\\252\\223e', 'PXAT', '9000000000000000')", 1, 'odd']);
+    await cluster.ringctl('bucket-type', 'create', 'visitors', '--data=hll');
+    await visitor.visit('key', { type: 'redis', bucket: '2', key: 'odd' });
+    await seesTexts('#key-content dd, #key-content pre', ['string', '9000000000000000 ms after 1970', '5 B', 'Gr\\xfc\\xdfe']);
+    await visitor.sees('#key-owners', 'further records, which it does not compare');
+    await visitor.visit('data', { type: 'redis' });
+    await seesTexts('#data-buckets .choice', ['0', '1', '2']);
+    await visitor.sees('#data-types [data-key=redis-pages]', 'internal');
+    await visitor.sees('#data-types [data-key=visitors] td', /^hll$/);
   });
 
   it("names Redis' busiest keys as their application does", async () => {
@@ -477,7 +477,7 @@ function withData() {
     });
     await visitor.sees('#top-lists p', 'hash tag');
     await visitor.page.locator('#top-lists a[href="#data?type=redis&bucket=0"]').first().waitFor();
-    await visitor.page.click('#top-lists a:text("cd4bed7f:greeting")');
+    await visitor.page.click('#top-lists a:has-text("cd4bed7f:greeting")');
     await visitor.sees('#key-content pre', 'no key of Redis');
   });
 
