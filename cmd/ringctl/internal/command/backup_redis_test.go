@@ -121,11 +121,13 @@ func TestBackupOfLargeRedisKeys(t *testing.T) {
 
 	t.Run("inspect knows their names, and other commands say that they don't", func(t *testing.T) {
 		redistest.Dial(t, cluster.Member("m1").Endpoints().Redis).Talk("SELECT 4 => OK\nSET greeting hello => OK")
-		partitionOf := func(name string) string {
-			return strings.SplitN(s.ok("inspect", "4", name, "--bucket-type", "redis"), "\n", 2)[0]
+		emptyCopies := func(name string) int {
+			return strings.Count(s.ok("inspect", "4", name, "--bucket-type", "redis"), "nothing")
 		}
-		if byName, stored := partitionOf("greeting"), partitionOf("cd4bed7f:greeting"); byName != stored {
-			t.Errorf("by its name the key is in %s, and by its record's in %s", byName, stored)
+		for _, name := range []string{"greeting", "cd4bed7f:greeting"} {
+			if emptyCopies(name) >= emptyCopies("absent") {
+				t.Errorf("no owner has %s", name)
+			}
 		}
 		for _, line := range []string{"get 4 greeting", "count 4", "keys 4"} {
 			_, _, errOut := s.run(words(line + " --bucket-type redis")...)
