@@ -38,7 +38,6 @@ var allAdvice = []errorHint{
 		text: "ringctl bucket-type create NAME --strict creates one, and --bucket-type NAME selects it",
 	},
 	{to: saying("use the operations for data types"), text: "these are ringctl counter, set, map, register, flag and hll"},
-	{to: saying("and inspect shows one object"), text: "ringctl verify tells which differ"},
 	{to: saying("is for all partitions, and takes no key"), text: "use ringctl call --all"},
 	{
 		to:   knownerror.NoFeed,
