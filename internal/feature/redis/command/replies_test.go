@@ -60,6 +60,21 @@ func TestReadersGetABacklogInParts(t *testing.T) {
 	}
 }
 
+func TestReadOfSeveralStreamsIsCutOnlyIfItIsLarge(t *testing.T) {
+	x := newExecution()
+	for name, entries := range map[string]int{"short": 1, "middle": 15, "long": 30} {
+		for i := range entries {
+			run(t, x, fmt.Sprint("XADD ", name, " ", i+1, " f ", strings.Repeat("x", 200<<10)))
+		}
+	}
+	for streams, want := range map[string]string{"middle short": "15 1", "long middle": "21 11"} {
+		found := run(t, x, "XREAD STREAMS "+streams+" 0 0").Elements
+		if got := fmt.Sprint(len(found[1].Elements), len(found[3].Elements)); got != want {
+			t.Errorf("%s: %s entries, want %s", streams, got, want)
+		}
+	}
+}
+
 func TestConsumersDrainAFullStream(t *testing.T) {
 	x, keys, key := newExecution(), newPagedKeyspace(t), Key{Name: "s"}
 	x.Keyspace = keys

@@ -20,6 +20,9 @@ type streamReadArgs struct {
 
 	// The stream keys are args[first : first+keys]. They are followed by one id per key.
 	first, keys int
+
+	// replyEnd is the value of call.replyBytes at which the reply has reached readBytesMax.
+	replyEnd int
 }
 
 // streamRead parses the options of XREAD or XREADGROUP. It neither loads keys nor parses ids. After
@@ -106,6 +109,7 @@ func keysOfStreamRead(args []string) []string {
 // xread implements XREAD and XREADGROUP. It never waits.
 func xread(c *call) resp.Reply {
 	r, found := c.streamRead(), []resp.Reply(nil)
+	r.replyEnd = c.replyBytes + readBytesMax
 	for i := r.first; i < r.first+r.keys && c.mayContinue(); i++ {
 		read := c.readAlone
 		if r.byGroup {
@@ -125,10 +129,10 @@ func xread(c *call) resp.Reply {
 // read of a large backlog would be refused as too large.
 const readBytesMax = 4 << 20
 
-// gatherPart builds the array reply for one stream of XREAD or XREADGROUP. It stops once that reply
-// reaches readBytesMax divided by the number of streams, but always includes the first item.
+// gatherPart builds the array reply for one stream of XREAD or XREADGROUP. It stops once the whole
+// reply has reached readBytesMax, and this stream has had its share of that. It always includes the first item.
 func gatherPart[T any](c *call, r streamReadArgs, items iter.Seq[T], reply func(T) resp.Reply) resp.Reply {
-	limit := c.replyBytes + readBytesMax/r.keys
+	limit := max(r.replyEnd, c.replyBytes+readBytesMax/r.keys)
 	return gather(c, func(yield func(T) bool) {
 		items(func(item T) bool { return yield(item) && c.replyBytes < limit })
 	}, reply)
