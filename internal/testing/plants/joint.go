@@ -13,7 +13,7 @@ var joint = []Plant{
 			Old:  "&& latest <= base &&",
 			New:  "&& latest <= max(base, offered) &&",
 		}},
-		Simulated: &Simulated{Joints: true, Seed: 1, Violations: halfJoint},
+		Simulated: &Simulated{Joints: true, Seed: 7, Violations: halfJoint},
 	},
 	{
 		Name:    "joint-without-decided-record",
@@ -23,7 +23,7 @@ var joint = []Plant{
 			Old:  "x.batch.Set(storage.JointKey(j.id), encodeJoint(remaining))",
 			New:  "x.batch.Delete(storage.JointKey(remaining.ID))",
 		}},
-		Simulated: &Simulated{Joints: true, Seed: 14, Violations: halfJoint},
+		Simulated: &Simulated{Joints: true, Seed: 25, Violations: halfJoint},
 	},
 	{
 		Name:    "joint-recovery-asks-one-owner",
@@ -33,7 +33,7 @@ var joint = []Plant{
 			Old:  "r.count(1, answered) > 0 && r.count(2, answered) > 0 && r.isEachKeyAnswered()",
 			New:  "r.isEachKeyAnswered()",
 		}},
-		Simulated: &Simulated{Joints: true, Seed: 86, Violations: halfJoint},
+		Simulated: &Simulated{Joints: true, Seed: 644, Violations: halfJoint},
 	},
 	{
 		Name:    "joint-marks-not-inherited",
@@ -53,7 +53,7 @@ var joint = []Plant{
 			Old:  "ballot == 0 || ballot > w.unchanged[key].Base",
 			New:  "ballot == 0",
 		}},
-		Simulated: &Simulated{Joints: true, Seed: 141, Violations: halfJoint},
+		Simulated: &Simulated{Joints: true, Seed: 253, Violations: halfJoint},
 	},
 	{
 		Name:    "joint-keys-served-while-held",
