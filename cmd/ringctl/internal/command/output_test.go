@@ -107,3 +107,10 @@ func TestOutputThatCannotBeWritten(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandThatFailsAlsoReportsItsLostOutput(t *testing.T) {
+	s := startMonitored(t, alarmed("disk_low"))
+	s.out = writerFunc(func([]byte) (int, error) { return 0, syscall.ENOSPC })
+	_, _, errOut := s.run("alarms")
+	hasAll(t, errOut, "1 alarm raised", syscall.ENOSPC.Error())
+}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -68,6 +69,10 @@ func Main(ctx context.Context, args []string, getenv func(string) string, versio
 	switch r, hasRun := errors.AsType[*runError](err); {
 	case hasRun:
 		e = exit.Of(r.error)
+		if err := ctl.OutError(); err != nil && !strings.Contains(e.Message, errors.Unwrap(err).Error()) {
+			e = new(*e)
+			e.Message += "; " + err.Error()
+		}
 	case ctl.OutError() != nil:
 		e = exit.Of(ctl.OutError())
 	case err == nil:
