@@ -75,8 +75,11 @@ func TestARetriedInsertOfASeriesGetsTheSameKey(t *testing.T) {
 
 func TestAnInsertOfASeriesNeedsTheMembersTimeAndALongName(t *testing.T) {
 	insert := "POST /v1/buckets/" + fresh() + "/keys"
-	for _, gap := range []time.Duration{-time.Second, 30 * time.Second} {
+	for _, gap := range []time.Duration{-time.Minute, 30 * time.Second} {
 		send(t, insert, "v", insertKeyAt(time.Now().Add(gap)), firstAttempt).is(400, "clock", `"maybe_applied":false`)
 	}
+	late := insertKeyAt(time.Now().Add(-time.Second))
+	send(t, insert, "v", late, firstAttempt).is(400, "send it again", `"field":"Idempotency-Key"`)
+	send(t, insert, "v", late, laterAttempt).is(201)
 	send(t, insert, "v", seriesKey(1, time.Now(), 0), firstAttempt).is(400, "20 random hex digits")
 }
