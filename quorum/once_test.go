@@ -36,6 +36,16 @@ func TestAnExactlyOnceWriteGetsNoHint(t *testing.T) {
 	wantSame(t, "the receivers", receivers, []ring.MemberID{idOf("b"), idOf("c")})
 }
 
+func TestAnExactlyOnceWriteGetsNoHintForAnOwnerThatFailsOrIsLate(t *testing.T) {
+	d := drive(t, quorum.NewWrite(viewAt("a", ""), replica.Write{Key: testKey, Request: causal.RequestID{1}, Once: true}, false))
+	d.answer("a", preparedOf(written(1, 1)))
+	d.answer("a", replica.Committed{})
+	d.answer("b", replica.Failure{Err: &replica.Error{Kind: replica.KindStorage}})
+	wantSame(t, "messages after a failure", len(d.last.Sends), 0)
+	d.tick()
+	wantSame(t, "messages for a late owner", len(d.last.Sends), 0)
+}
+
 func TestAWriteOfASeriesGoesToOneOwnerOfAnOrdinaryKey(t *testing.T) {
 	put := replica.Write{Key: testKey, Request: causal.NewSeries(time.UnixMilli(1), [6]byte{1}), Once: true}
 	d := drive(t, quorum.NewWrite(viewAt("d", ""), put, false))

@@ -38,6 +38,22 @@ func TestPurgeWaitsForTheHintsOfOtherMembers(t *testing.T) {
 	expect.Equal(t, "b was asked until it had no hints", asked.Load() > answersWithHints, true)
 }
 
+func TestPurgeFailsWhileAnotherMemberKeepsHints(t *testing.T) {
+	t.Parallel()
+	c := membertest.StartCluster(t, 2)
+	c.Filters[c.Members[1]].Set(t, func(env replica.Envelope, back peer.Answerer) bool {
+		_, isAsked := env.Message.(replica.FindStrays)
+		if isAsked {
+			back.Answer(membertest.AnswerTo(env, replica.FindStraysAnswer{Any: true, HasHints: true}))
+		}
+		return isAsked
+	})
+	wait.Until(t, "the purge names the hints", func() bool {
+		_, _, err := c.Members[0].Maintenance.PreparePurge(t.Context())
+		return err != nil && strings.Contains(err.Error(), "hints of member b: hinted handoff")
+	})
+}
+
 // Data that is on its way to a member gets no deletions.
 func TestPurgeWaitsForAMoveToTheMember(t *testing.T) {
 	t.Parallel()
