@@ -140,7 +140,7 @@ var repairRules = []*Rule{
 		RaiseAfter: time.Minute, ClearAfter: 10 * time.Second,
 		Action: "Fix what the purge waits for, or raise transfer_rate.",
 		Steps: []Step{
-			{"If the alarm's detail says why the purge waits, fix that. The member tries again by itself. If a link to another site is down, restore it, and run `ringctl purge`.", "ringd_purge_age_seconds"},
+			{"If the alarm's detail says why the purge waits, fix that. The member tries again by itself. If a link to another site is down, restore it, wait five minutes, and run `ringctl purge`.", "ringd_purge_age_seconds"},
 			{"If the purge runs but takes too long, raise `transfer_rate` or `purge_every` with `ringctl settings set`.", "ringd_purge_progress_ratio"},
 		},
 		More:    "cluster.md#erasing-deleted-data",

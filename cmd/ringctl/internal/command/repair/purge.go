@@ -34,7 +34,9 @@ func purgeCommand(ctl *cli.Session) *cobra.Command {
 		Long: `purge makes every member rewrite its files without the values that were deleted,
 overwritten or expired before the command. Members do that by themselves once in the
 setting purge_every. A purge is no faster than transfer_rate, and continues after a
-restart. "ringctl status" shows up to which time the cluster is purged.
+restart. "ringctl status" shows up to which time the cluster is purged. With linked sites,
+that time stays before the expiry of a data type's entry until the sites have caught up,
+which members record every five minutes.
 
 The exit code is 1 if a member can't be purged. The others then purge what they know to be
 deleted. With --wait the command shows the progress, and Ctrl-C ends only the waiting.`,
