@@ -32,6 +32,13 @@ func (s *salvageJob) withoutDoubts(ctx context.Context, p ring.PartitionID, item
 		var known []causal.Vector
 		for i, item := range chunk {
 			o, _ := causal.DecodeObject(item.Object) // the caller has decoded it before
+			if !s.scope.InDoubt {
+				if err := s.checkNotCleared(ctx, item.Key, o, seen); err != nil {
+					name, _, _ := crdt.CutObject(item.Key.Key)
+					s.reportLeft(p, 1, fmt.Errorf("partition %d: the counter %q in bucket %q: %w", p, name, item.Key.Bucket, err))
+					continue
+				}
+			}
 			isInDoubt := func(v causal.Sibling) bool {
 				if v.Tombstone || !classes.IsMarked(seen, v.Dot) {
 					return false
