@@ -56,6 +56,12 @@ func TestSalvageBringsNoClearedCountBack(t *testing.T) {
 		return !membertest.Holds(a, cleared) && !membertest.Holds(b, cleared) && !membertest.Holds(c, cleared)
 	})
 
+	for _, k := range []replica.Key{kept, cleared} {
+		wait.For(t, "the new disk has the partition", func(ctx context.Context) error {
+			return expect.ErrOf(a.Get(ctx, replica.Get{Key: k, Options: membertest.AllOwners}))
+		})
+	}
+
 	countOf := func(k replica.Key) int64 { return expect.Got(crdt.SumOf(membertest.Get(t, a, k).Siblings))(t).Value() }
 	var got reports.SalvageProgress
 	report := func(p reports.SalvageProgress) { got = p }
