@@ -25,10 +25,23 @@ type sentBatch struct {
 	isCaughtUp     bool
 }
 
+// A handledBatch says how long a polling reader has needed for a batch. It is zero if that is unknown.
+type handledBatch struct {
+	Changes int   `json:"changes"`
+	Millis  int64 `json:"ms"`
+}
+
+func (b sentBatch) handledAt(now time.Time) handledBatch {
+	if b.changes == 0 {
+		return handledBatch{}
+	}
+	return handledBatch{Changes: b.changes, Millis: now.Sub(b.at).Milliseconds()}
+}
+
 // nextSize returns the size limit for the batch after b, which should take half of the lease. Only a
 // lapsed lease lowers the limit, because a reader that pauses between polls gains nothing from
-// smaller batches.
-func (b sentBatch) nextSize(now time.Time, lease time.Duration, hasLapsed bool) int {
+// smaller batches. own is the reader's entry in the roster before this poll.
+func (b sentBatch) nextSize(now time.Time, lease time.Duration, own readerLease, hasLapsed bool) int {
 	target := lease / 2
 	switch {
 	case b.limit == 0:
@@ -45,9 +58,26 @@ func (b sentBatch) nextSize(now time.Time, lease time.Duration, hasLapsed bool) 
 	case hasLapsed:
 		// A short batch says little about the reader's speed. If it was too large, further lapses show that.
 		return max(size, b.limit/batchGrowth)
-	case took < lease*3/4:
-		// Most of the time may be a pause or a fixed cost, which a larger batch does not prolong.
-		size = max(size, min(b.changes+1, batchChanges))
+	}
+	// Renewals may have prolonged the lease, but the libraries stop them after HandleWithin.
+	left := time.UnixMilli(own.Until).Sub(now) - heartbeatEvery
+	spare := min(left-lease/4, max(lease, HandleWithin)*3/4-took)
+	if spare > 0 {
+		size = max(size, min(b.handledAt(now).grown(own.Handled, spare, lease*3/4), batchChanges))
 	}
 	return max(size, b.limit)
+}
+
+// grown returns the size of a batch that takes up to spare longer than b. Most of b's time may be a pause
+// or a fixed cost, which a larger batch does not prolong. The difference from the batch before b shows
+// what the changes themselves cost. They may take up to workMax, because a long batch delays a hand-over.
+func (b handledBatch) grown(before handledBatch, spare, workMax time.Duration) int {
+	added := b.Changes - before.Changes
+	if before.Changes == 0 || added <= 0 {
+		return b.Changes + 1
+	}
+	perChange := max(time.Duration(b.Millis-before.Millis)*time.Millisecond/time.Duration(added), time.Millisecond)
+	// A small difference is mostly noise, so it allows only a small step.
+	step := min(int(spare/perChange), batchGrowth*added)
+	return min(b.Changes+step, int(workMax/perChange))
 }

@@ -206,7 +206,7 @@ func TestBatchesGrowAgainForAReaderThatPausesForMostOfItsLease(t *testing.T) {
 		for range 10 {
 			time.Sleep(p.Lease * 2 / 3)
 			before := n
-			if n = len(p.handle().Changes); n <= before {
+			if n = len(p.handle().Changes); n <= before && n < batchChanges {
 				t.Fatalf("after a batch of %d changes comes one of %d", before, n)
 			}
 		}
@@ -420,5 +420,64 @@ func TestPollsAreRefused(t *testing.T) {
 		other.handle()
 		_, err = p.ask()
 		want(err, replica.KindPrecondition, "deleted")
+	})
+}
+
+// work handles the last batch for the given time, and renews the lease meanwhile, as the libraries do.
+func (p *pollerOf) work(took time.Duration) {
+	p.t.Helper()
+	for every := p.Lease / 3; took > every; took -= every {
+		time.Sleep(every)
+		if ok, err := p.groups().Renew(p.t.Context(), p.id(), p.User, p.Reader, p.Receipt, p.Lease); !ok || err != nil {
+			p.t.Fatalf("renewing: %v, %v", ok, err)
+		}
+	}
+	time.Sleep(min(took, p.Lease/3))
+}
+
+func TestBatchesAreBackWithinAFewPollsAfterALateOne(t *testing.T) {
+	renews := (*pollerOf).work
+	pauses := func(_ *pollerOf, took time.Duration) { time.Sleep(took) }
+	for name, c := range map[string]struct {
+		lease, perBatch, perChange time.Duration
+		spend                      func(*pollerOf, time.Duration)
+	}{
+		"a third of the lease":      {time.Minute, 20 * time.Second, time.Millisecond, pauses},
+		"two thirds of the lease":   {time.Minute, 40 * time.Second, 10 * time.Millisecond, pauses},
+		"half of a renewed lease":   {LeaseMin, 5 * time.Second, time.Millisecond, renews},
+		"most of a renewed lease":   {LeaseMin, 9 * time.Second, time.Millisecond, renews},
+		"six times a renewed lease": {LeaseMin, time.Minute, 10 * time.Millisecond, renews},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSmallStore()
+			s.change(1000)
+			p := s.poller(t, "a")
+			p.Lease = c.lease
+			p.handle()
+			sizes := []int{len(p.lapse().Changes)}
+			for i := range 6 {
+				c.spend(p, c.perBatch+time.Duration(sizes[i])*c.perChange)
+				sizes = append(sizes, len(p.handle().Changes))
+			}
+			if sizes[0] != 1 || sizes[6] != batchChanges {
+				t.Errorf("with a cost per batch of %s, the batches have %v changes", name, sizes)
+			}
+		})
+	}
+}
+
+func TestBatchesOfASlowReaderStayWithinTheTimeForWhichItRenews(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallStore()
+		s.change(1000)
+		p := s.poller(t, "a")
+		p.Lease = LeaseMin
+		for range 10 {
+			took := time.Duration(len(p.handle().Changes)) * 20 * time.Second
+			if took > HandleWithin*5/6 {
+				t.Fatalf("a batch takes %v", took)
+			}
+			p.work(took)
+		}
 	})
 }

@@ -33,6 +33,8 @@ type readerLease struct {
 	Confirmed string `json:"confirmed,omitempty"`
 	// Joined is the number of a polling reader's first heartbeat.
 	Joined uint64 `json:"joined,omitempty"`
+	// Handled is the batch that the last poll has acknowledged. It only serves to size later batches.
+	Handled handledBatch `json:"handled,omitzero"`
 }
 
 func (s readerLease) polls() bool { return s.Request != "" }
@@ -48,6 +50,14 @@ func decodeRoster(encoded []byte) (r groupRoster) {
 
 func (r groupRoster) indexOf(id string) int {
 	return slices.IndexFunc(r.Readers, func(s readerLease) bool { return s.ID == id })
+}
+
+// leaseOf returns the lease of the reader with the given id. It is zero if the reader has none.
+func (r groupRoster) leaseOf(id string) readerLease {
+	if i := r.indexOf(id); i >= 0 {
+		return r.Readers[i]
+	}
+	return readerLease{}
 }
 
 func (r groupRoster) without(ids ...string) groupRoster {
@@ -97,6 +107,7 @@ func (r groupRoster) heartbeat(
 type pollClaim struct {
 	request, confirmed string
 	lease              time.Duration
+	handled            handledBatch
 }
 
 // pollHeartbeat is like heartbeat, for a polling reader. A poll's first heartbeat resumes with the
@@ -108,16 +119,14 @@ type pollClaim struct {
 func (r groupRoster) pollHeartbeat(
 	id string, c pollClaim, isFirst bool, held []ring.PartitionID, partitions int, now clock.Span,
 ) (next groupRoster, own readerLease, share int, isSure bool) {
-	var before readerLease
-	if i := r.indexOf(id); i >= 0 {
-		before = r.Readers[i]
-	}
+	before := r.leaseOf(id)
 	if isFirst {
 		_, _, share = r.heartbeat(id, nil, partitions)
 		held = before.Partitions[:min(share, len(before.Partitions))]
 	}
 	next, own, share = r.heartbeat(id, held, partitions)
 	own.Request, own.Confirmed = c.request, c.confirmed
+	own.Handled = c.handled
 	own.Joined = cmp.Or(before.Joined, own.Beat)
 	own.Until = pollLeaseEnd(now, c.lease)
 	next.Readers[next.indexOf(id)] = own
