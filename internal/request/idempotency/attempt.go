@@ -206,7 +206,7 @@ func (a *keyedAttempt) begin(ctx context.Context) (*receiptKey, requestReceipt, 
 func (a *keyedAttempt) firstReceipt(
 	ctx context.Context, earlier requestReceipt, fingerprint []byte, now time.Time,
 ) (r requestReceipt, err error) {
-	r = requestReceipt{Fingerprint: fingerprint, Open: 1}
+	r = requestReceipt{Fingerprint: fingerprint, User: checks.UserOf(ctx), Open: 1}
 	a.chooseID(&r, earlier, now)
 	ttl := a.service.member.State().Settings.OnceWindow
 	if a.key.isCurrent(now, ttl) {

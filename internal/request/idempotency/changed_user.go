@@ -26,16 +26,20 @@ func (a *keyedAttempt) hasChangedUser(ctx context.Context, r requestReceipt) boo
 	if err != nil {
 		return false
 	}
-	return slices.ContainsFunc(a.formerUsers(ctx), func(user string) bool {
+	return slices.ContainsFunc(a.formerUsers(ctx, r), func(user string) bool {
 		return bytes.Equal(r.Fingerprint, fingerprintOf(a.op.Method, user, content))
 	})
 }
 
 // formerUsers returns who the caller may have been before accounts were enabled or disabled.
-func (a *keyedAttempt) formerUsers(ctx context.Context) []string {
+func (a *keyedAttempt) formerUsers(ctx context.Context, r requestReceipt) []string {
 	if checks.UserOf(ctx) != "" {
 		return []string{""}
 	}
+	if r.User != "" {
+		return []string{r.User}
+	}
+	// A receipt of release 0.8 does not name its user.
 	accounts := a.service.member.State().Accounts
 	if accounts == nil || accounts.Enabled {
 		return nil

@@ -16,6 +16,9 @@ type requestReceipt struct {
 	Format int `json:"ringd_receipt"`
 	// Fingerprint is a hash of the request.
 	Fingerprint []byte `json:"fingerprint"`
+	// User is the user whose name is part of Fingerprint. It is empty without accounts, and if a member
+	// of release 0.8 has written the receipt.
+	User string `json:"user,omitempty"`
 	// Expiry is when the receipt is forgotten, in Unix milliseconds. It also distinguishes the
 	// receipt from a later one of the same request.
 	Expiry int64 `json:"expiry"`

@@ -9,7 +9,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Members of other releases read receipts, so their encoding never changes.
+// Members of other releases read receipts, so the encoding of a field never changes.
 func TestGoldenReceiptEncoding(t *testing.T) {
 	fingerprint, _ := base64.StdEncoding.DecodeString("6BNotTH1m5UP/U/j303oqQ==")
 	const golden = `{"ringd_receipt":1,"fingerprint":"6BNotTH1m5UP/U/j303oqQ==","expiry":2,"id":"Aw==","strict_once":true,"context":"BA==","open":5,"applied":true,"answer":"Bg==","unmet":"7","unmet_code":8,"unmet_field":"9"}`
@@ -22,6 +22,14 @@ func TestGoldenReceiptEncoding(t *testing.T) {
 		if got, err := decodeReceipt([]byte(stored)); err != nil || !reflect.DeepEqual(got, all) {
 			t.Errorf("decoded %s as %+v, %v; want %+v", stored, got, err, all)
 		}
+	}
+}
+
+// Release 0.8 ignores the field.
+func TestGoldenEncodingOfAReceiptWithAUser(t *testing.T) {
+	const golden = `{"ringd_receipt":1,"fingerprint":"AQ==","user":"u","expiry":2,"id":"Aw=="}`
+	if got := string(requestReceipt{Fingerprint: []byte{1}, User: "u", Expiry: 2, ID: []byte{3}}.encode()); got != golden {
+		t.Errorf("encoded %s, want %s", got, golden)
 	}
 }
 
