@@ -116,6 +116,65 @@ func TestARequestRateRepeatsNoTimer(t *testing.T) {
 	}
 }
 
+// The test's own requests fit into the burst that the rate allows, so only timers could get them refused.
+func TestABacklogOfTimersLeavesTheRequestRateToOthers(t *testing.T) {
+	t.Parallel()
+	const timers, rate, puts = 60, 20, 8
+	var runs atomic.Int32
+	var isReceived atomic.Bool
+	isLimited := make(chan struct{})
+	type entity = service.Entity[int]
+	clocks := service.Strict[int]("clocks", service.Options{BucketType: "clocks", SendsMessages: true, Timeout: 5 * time.Minute})
+	clocks.OnTimer(func(ctx context.Context, e *entity, name string) error {
+		select {
+		case <-isLimited:
+		case <-ctx.Done():
+		}
+		runs.Add(1)
+		e.SetTimer(name, e.Now())
+		return ctx.Err()
+	})
+	greet := service.Receive(clocks, "greet", func(context.Context, *entity, service.Envelope, bool) error {
+		isReceived.Store(true)
+		return nil
+	})
+	arm := service.Handle(clocks, "arm", func(_ context.Context, e *entity, _ bool) (bool, error) {
+		e.SetTimer("t", e.Now())
+		return true, nil
+	})
+	send := service.Handle(clocks, "send", func(_ context.Context, e *entity, to string) (bool, error) {
+		return true, greet.Send(e, to, true)
+	})
+	ctx := t.Context()
+	cluster, err := devcluster.Start(ctx, devcluster.Config{Dir: t.TempDir(), Members: devcluster.Alike(1, clocks)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cluster.Close()
+	c := cluster.Member("m1").Client()
+	for i := range timers {
+		if _, err := arm.Call(ctx, c, strconv.Itoa(i), true); err != nil {
+			t.Fatal(err)
+		}
+	}
+	limited := &ringdv1.BucketType{Name: "clocks", RequestRate: new(uint32(rate))}
+	if _, err := c.Admin().UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: limited}); err != nil {
+		t.Fatal(err)
+	}
+	close(isLimited)
+	patiently.Until(t, "timers have used more than the burst", func() bool { return runs.Load() > timers+rate })
+
+	for i := range puts {
+		if _, err := c.BucketType("clocks").Bucket("other").Put(ctx, strconv.Itoa(i), nil, client.Deliver(client.AtMostOnce)); err != nil {
+			t.Errorf("put %d: %v", i, err)
+		}
+	}
+	if _, err := send.Call(ctx, c, "0", "1"); err != nil {
+		t.Fatalf("calling an entity whose timer waits: %v", err)
+	}
+	patiently.Until(t, "an entity whose timer waits receives the message", isReceived.Load)
+}
+
 func TestATimerThatFailsIsPostponedAndLetsOthersFire(t *testing.T) {
 	t.Parallel()
 	for name, failure := range map[string]int{"error": failsWithError, "panic": failsWithPanic, "large state": failsWithSize} {

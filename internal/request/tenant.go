@@ -72,7 +72,11 @@ func (c *call) fillTicket(on account.Range) {
 	}
 	c.ticket.Class = c.op.class.forAdmission()
 	c.ticket.IsInternal = sender == Program
-	c.ticket.IsRateExempt = c.ticket.IsInternal && exempt.Of(c.ctx).Has(exempt.RequestRate)
+	if c.ticket.IsInternal {
+		exemptions := exempt.Of(c.ctx)
+		c.ticket.IsRateExempt = exemptions.Has(exempt.RequestRate)
+		c.ticket.IsTimer = exemptions.Has(exempt.SharedRate)
+	}
 	c.ticket.IsAttempt = c.isRedisAttempt()
 	if c.op.timeout != nil {
 		c.ticket.Timeout = c.op.timeout(c.request).AsDuration()

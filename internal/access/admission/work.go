@@ -47,6 +47,8 @@ type Ticket struct {
 	PaysLater bool
 	// IsRateExempt marks a write of the member itself that counts toward its type's rate, but is not refused by it.
 	IsRateExempt bool
+	// IsTimer marks the member's read or write of an entity's record for a timer.
+	IsTimer bool
 	// IsAttempt marks a request that its front end repeats after a refusal. The front end counts only
 	// the refusal that it passes on to its client.
 	IsAttempt bool

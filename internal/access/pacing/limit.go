@@ -11,12 +11,21 @@ import (
 )
 
 // limitSet holds the rate limits by name. Its maps are immutable.
-type limitSet struct{ users, bucketTypes map[string]*rateLimit }
+type limitSet struct {
+	users, bucketTypes map[string]*rateLimit
+	// timers has a second limit for each of bucketTypes. A backlog of timers keeps its balance at zero,
+	// so with a common one it would get all other requests refused.
+	timers map[string]*rateLimit
+}
 
 // SetRates replaces all rate limits. A rate of 0 is no limit. An unchanged limit keeps its balance.
 func (p *Pacer) SetRates(users, bucketTypes map[string]int) {
 	old := p.limits.Load()
-	p.limits.Store(&limitSet{updateLimits(old.users, users), updateLimits(old.bucketTypes, bucketTypes)})
+	p.limits.Store(&limitSet{
+		users:       updateLimits(old.users, users),
+		bucketTypes: updateLimits(old.bucketTypes, bucketTypes),
+		timers:      updateLimits(old.timers, bucketTypes),
+	})
 }
 
 func updateLimits(old map[string]*rateLimit, rates map[string]int) map[string]*rateLimit {

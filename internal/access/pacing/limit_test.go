@@ -82,6 +82,32 @@ func TestAnExemptWriteCountsTowardTheRate(t *testing.T) {
 	})
 }
 
+func TestTimersHaveABalanceOfTheirOwn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(2, Discard)
+		p.SetRates(nil, map[string]int{"slow": 10})
+		passing := func(ticket admission.Ticket) (n int) {
+			for range 15 {
+				if p.Arrive(ticket) == nil {
+					n++
+				}
+			}
+			return n
+		}
+		read := admission.Ticket{BucketType: "slow", IsTimer: true}
+		write := admission.Ticket{BucketType: "slow", IsTimer: true, IsRateExempt: true}
+		reads := passing(read)
+		writes := passing(write)
+		if others := passing(admission.Ticket{BucketType: "slow"}); reads != 10 || writes != 15 || others != 10 {
+			t.Errorf("%d reads and %d writes of timers have passed, and then %d other requests", reads, writes, others)
+		}
+		time.Sleep(time.Second)
+		if n := passing(read); n != 0 {
+			t.Errorf("%d reads have passed before the debt of the writes was paid", n)
+		}
+	})
+}
+
 func TestLeasesDoNotShutOutOtherRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(2, Discard)

@@ -65,6 +65,9 @@ func (p *Pacer) Arrive(t admission.Ticket) *replica.Error {
 	if user == nil && bucketType == nil && len(t.OtherTypes) == 0 || t.PaysLater {
 		return nil
 	}
+	if t.IsTimer {
+		return p.takeForTimer(t)
+	}
 	if t.IsRateExempt {
 		bucketType.charge(1)
 		return nil
@@ -74,6 +77,22 @@ func (p *Pacer) Arrive(t admission.Ticket) *replica.Error {
 		return nil
 	}
 	return p.takeAll(t)
+}
+
+// takeForTimer charges t to the balance of its type's timers. A refusal is lasting, so that the local
+// client does not retry it: the entity's calls and messages would have to wait meanwhile.
+func (p *Pacer) takeForTimer(t admission.Ticket) *replica.Error {
+	timers := p.limits.Load().timers[t.BucketType]
+	if t.IsRateExempt {
+		timers.charge(1)
+		return nil
+	}
+	if timers.take(1) {
+		return nil
+	}
+	refusal := p.refuse(t, admission.RefusedRate, timers.retryAfter(1))
+	refusal.Lasting = true
+	return refusal
 }
 
 // HasRate reports whether the user or the bucket type of t has a rate limit.

@@ -12,6 +12,9 @@ const (
 	Quotas Limits = 1 << iota
 	// RequestRate is the request_rate of a bucket type. An exempt write still counts toward it.
 	RequestRate
+	// SharedRate is the balance of a request_rate that ordinary requests share. An exempt request, which
+	// may also be a read, uses the balance of timers instead.
+	SharedRate
 )
 
 // Has reports whether l contains the given limit.

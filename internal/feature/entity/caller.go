@@ -105,6 +105,10 @@ func (e *entity) runWithStoredID(
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	watched := idreuse.Watch(ctx, client.RequestID{})
+	exemptions := exempt.RequestRate
+	if method == timerMethod {
+		exemptions |= exempt.SharedRate
+	}
 	var mu sync.Mutex // the handler may ask in several goroutines
 	var id client.RequestID
 	e.storedID = func() client.RequestID {
@@ -113,7 +117,7 @@ func (e *entity) runWithStoredID(
 		if id != (client.RequestID{}) {
 			return id
 		}
-		stored, err := e.ensureID(ctx, name, idsOf)
+		stored, err := e.ensureID(exempt.From(ctx, exemptions), name, idsOf)
 		if err != nil {
 			abort(unstoredIDError{err})
 			runtime.Goexit()
@@ -146,7 +150,7 @@ func (e *entity) ensureID(
 	random := client.NewRequestID()
 	id = client.RequestID(causal.NewRequestID(e.runner.host.time().Earliest, [10]byte(random[6:])))
 	*ids = ids.with(name, id)
-	return id, e.store(exempt.From(ctx, exempt.RequestRate), next)
+	return id, e.store(ctx, next)
 }
 
 // pendingMessageIDs returns the ids of the handlers that r still needs, when it replaces the stored

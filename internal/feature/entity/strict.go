@@ -48,14 +48,17 @@ func (e *entity) executeStrict(ctx context.Context, t *queuedCall) (replica.Call
 // stored one at some point during the call. If the call writes, the conditional write verifies
 // that. Otherwise tryStrict verifies it with a read.
 func (e *entity) tryStrict(ctx context.Context, t *queuedCall) (none replica.CallAnswer, err error) {
-	isCurrent := e.typed == nil || t.AtMostOnce || t.Target == replica.TargetTimers
+	if t.Target == replica.TargetTimers {
+		if err := e.loadForWakeUp(ctx); err != nil {
+			return none, err
+		}
+		return none, e.wakeUp(ctx, t)
+	}
+	isCurrent := e.typed == nil || t.AtMostOnce
 	if isCurrent {
 		if _, err := e.load(ctx); err != nil {
 			return none, err
 		}
-	}
-	if t.Target == replica.TargetTimers {
-		return none, e.wakeUp(ctx, t)
 	}
 	if e.needsRecordFor(t) {
 		if err := e.store(ctx, e.record); err != nil {

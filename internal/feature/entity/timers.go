@@ -251,10 +251,17 @@ func (t *timerScheduler) fire(ctx context.Context, due dueWakeUp) {
 		delete(t.mu.scheduled, element)
 	}()
 	w, key, _ := parseElement(element)
-	if !due.isNew && t.restores.isInProgress() {
-		return // the handler might call an entity that has not been restored yet
+	began := clock.Now()
+	var err error
+	for {
+		if !due.isNew && t.restores.isInProgress() {
+			return // the handler might call an entity that has not been restored yet
+		}
+		err = t.wake(ctx, key, element)
+		if time.Since(began) >= reportAfter || !t.awaitRate(ctx, err) {
+			break
+		}
 	}
-	err := t.wake(ctx, key, element)
 	if err == nil || ctx.Err() != nil {
 		return
 	}
@@ -262,6 +269,18 @@ func (t *timerScheduler) fire(ctx context.Context, due dueWakeUp) {
 	if replica.KindOf(err) == replica.KindOverloaded || isFinal(err) {
 		clock.Sleep(ctx, refusedPause)
 	}
+}
+
+// awaitRate pauses if a request_rate has refused a wake-up with err, and then reports true. A wake-up waits
+// here, and not in its entity's queue, where it would hold up calls and messages.
+func (t *timerScheduler) awaitRate(ctx context.Context, err error) bool {
+	refusal, ok := asRateRefusal(err)
+	if !ok {
+		return false
+	}
+	pause := max(refusal.RetryAfter, refusedPause)
+	// Wake-ups that were refused together must not come back together.
+	return clock.Sleep(ctx, pause+time.Duration(t.r.host.random()%uint64(pause)))
 }
 
 // wake passes an element of the timer index to its entity.

@@ -8,6 +8,9 @@ import (
 	"github.com/ringd/ringd/internal/base/exempt"
 )
 
+// ofTimer has the exemptions of a wake-up's writes.
+const ofTimer = exempt.RequestRate | exempt.SharedRate
+
 // hasExemptions checks the exemptions of each write of an entity's record so far.
 func (w *world) hasExemptions(key string, want ...exempt.Limits) {
 	w.t.Helper()
@@ -30,7 +33,7 @@ func TestBothWritesOfAnOverdueTimerAreExemptFromTheRate(t *testing.T) {
 		w.do("k", "in -1m t", "")
 		w.pass(time.Second)
 		w.hasNotes("k", "t")
-		w.hasExemptions("k", 0, exempt.RequestRate, exempt.RequestRate) // the first write is that of the call
+		w.hasExemptions("k", 0, ofTimer, ofTimer) // the first write is that of the call
 	})
 }
 
@@ -45,6 +48,6 @@ func TestATimerThatAddsNoDataIsExemptFromQuotaAndRate(t *testing.T) {
 		w.members[0].Load().quotas = quotaForAll{}
 		w.do("k", "in 1s t:delete", "")
 		w.pass(2 * time.Second)
-		w.hasExemptions("k", 0, exempt.Quotas|exempt.RequestRate)
+		w.hasExemptions("k", 0, exempt.Quotas|ofTimer)
 	})
 }
