@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -97,6 +98,52 @@ func TestRingctlWithAccounts(t *testing.T) {
 		}
 		if strings.Contains(out, "sesame") || strings.Contains(out, "may have been applied") {
 			t.Errorf("ringctl %s prints a password, or leaves the outcome open", step.args)
+		}
+	}
+}
+
+func TestAUserWhoMayOnlyWriteResumesAnImport(t *testing.T) {
+	ca, dir := proctest.NewCA(t), t.TempDir()
+	m := proctest.StartTLS(t, ca, 1).Members[0]
+	// The last line fails, so every run leaves its journal. Most lines of the large file go in batches.
+	for name, n := range map[string]int{"small": 20, "large": 5000} {
+		var text strings.Builder
+		for i := range n {
+			fmt.Fprintf(&text, `{"key":"k%d","value":"v"}`+"\n", i)
+		}
+		text.WriteString(`{"value":"has no key"}` + "\n")
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text.String()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	admin, loader := m.ClientTLSDir, ca.ClientDir("loader")
+	for _, step := range []struct {
+		as, args string
+		code     int
+		says     string
+	}{
+		{admin, "user create admin --no-password --role admin", 0, ""},
+		{admin, "user create loader --no-password", 0, ""},
+		{admin, "grant --action write --prefix in- --to loader", 0, ""},
+		{admin, "accounts enable", 0, ""},
+		{loader, "import large --bucket in-large", 1, "5000 stored"},
+		{loader, "import large --bucket in-large", 1, "resuming after"},
+		{loader, "import small --bucket in-small", 1, "20 stored"},
+		{loader, "import small --bucket in-small", 1, "resuming after"},
+		{admin, "bucket drop in-small --yes", 0, ""},
+		{loader, "import small --bucket in-small", 1, "has lost keys since the earlier run: starting over"},
+		{admin, "get in-small k0", 0, "v"},
+		{loader, "import small --bucket in-small --from-start", 1, "20 stored"},
+		{loader, "import small --bucket in-small", 1, "resuming after"},
+		{admin, "bucket delete in-small --yes", 0, ""},
+		{loader, "import small --bucket in-small", 1, "has lost keys since the earlier run: starting over"},
+	} {
+		ringctl := proctest.NewCtl(t)
+		ringctl.Dir = dir
+		ringctl.Env = []string{"RINGCTL_TLS_DIR=" + step.as}
+		r := ringctl.Run(within(t), append(strings.Fields(step.args), "--addr", m.At.GRPC, "--timeout", proctest.Within.String())...)
+		if r.Code != step.code || !strings.Contains(r.Output(), step.says) {
+			t.Fatalf("ringctl %s: %v; want exit code %d and %q in:\n%s", step.args, r.Err, step.code, step.says, r.Output())
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
 )
 
@@ -26,7 +27,7 @@ func checksumOf(item Item) uint64 {
 
 // remember adds a stored entry to the journal's evidence. A value with the bucket type's default TTL counts
 // as one that never expires, so the import starts over once it has.
-func (im *importer) remember(e lines.Entry) {
+func (im *importer) remember(e lines.Entry, written client.Context) {
 	c := im.config
 	if c.Journal == nil {
 		return
@@ -37,10 +38,10 @@ func (im *importer) remember(e lines.Entry) {
 		Key:        []byte(e.Key),
 	}
 	if e.Part != nil {
-		c.Journal.state.Evidence.Add(key, max(0, int64(e.Part.Expiry)))
+		c.Journal.state.Evidence.Add(key, max(0, int64(e.Part.Expiry)), written)
 	}
 	for _, v := range e.Values {
-		c.Journal.state.Evidence.Add(key, max(0, int64(v.Expiry)))
+		c.Journal.state.Evidence.Add(key, max(0, int64(v.Expiry)), written)
 	}
 }
 

@@ -216,18 +216,18 @@ func (im *importer) storeItem(item Item) {
 		im.tracker.finish(item, true)
 		return
 	}
-	bytes := 0
+	var stored storedEntry
 	if err == nil {
-		bytes, err = im.store(im.ctx, entry, item.unsure)
+		stored, err = im.store(im.ctx, entry, item.unsure)
 	}
-	im.end(item, bytes, err)
+	im.end(item, stored, err)
 }
 
-// end records the result of an item, and the size of its values.
-func (im *importer) end(item Item, bytes int, err error) {
+// end records the result of an item.
+func (im *importer) end(item Item, stored storedEntry, err error) {
 	if err == nil {
-		im.stored(bytes)
-		im.remember(item.Entry)
+		im.stored(stored.bytes)
+		im.remember(item.Entry, stored.context)
 		im.tracker.finish(item, true)
 		return
 	}

@@ -136,6 +136,9 @@ func (c *bucketCheck) run(ctx context.Context, cluster records.BulkClient, has k
 		var isPresent bool
 		err := cluster.Retry(ctx, func(ctx context.Context) (err error) {
 			isPresent, err = has(ctx, cluster.Client, key)
+			if errors.Is(err, client.ErrDenied) && s.Context != nil {
+				isPresent, err = hasOwnValue(ctx, cluster.Client, key, s.Context)
+			}
 			return err
 		})
 		switch {
