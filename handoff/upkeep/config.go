@@ -71,8 +71,8 @@ type Pages struct {
 	Reap  int // tombstones examined per request
 	Check int // records or Merkle tree entries checked per request
 	Sweep int // expired keys listed per request
-	// SweepFailures is how many consecutive deletions of expired keys may fail before the rest of the
-	// partition is left for the next sweep.
+	// SweepFailures is how many consecutive deletions of a bucket type's expired keys may fail before its
+	// other keys in the partition are left for the next sweep.
 	SweepFailures int
 }
 

@@ -21,6 +21,11 @@ type expirySweepState struct {
 	isLate    bool // the last sweep has outlasted its interval
 	// unfinishedSince is when the first sweep began after the last complete one, or zero.
 	unfinishedSince time.Time
+
+	// lastPage has, for each partition, the cursor of the last page that a sweep has listed. A sweep that
+	// gives up a bucket type jumps there, so it does not list all the undeletable keys again.
+	lastPage map[ring.PartitionID]string
+	begun    int // how many regular sweeps have begun
 }
 
 // Sweep is an event: the machine deletes the expired keys of all partitions that the member owns,
@@ -47,6 +52,9 @@ const (
 	// deleteBytesMax bounds the total object size of concurrent deletions once there are more than
 	// deletesAtOnce, because each deletion reads its object.
 	deleteBytesMax = 4 << 20
+	// fullSweepEvery is the number of sweeps after which one lists all expired keys, although it gives
+	// up a bucket type. That sweep finds the keys that have arrived late, or whose deletion has failed once.
+	fullSweepEvery = 60
 )
 
 // window returns how many deletions may be in flight.
@@ -76,6 +84,10 @@ func (m *Machine) startSweep() {
 	}
 	s.running = true
 	s.isLate = false
+	s.begun++
+	if s.begun%fullSweepEvery == 0 {
+		clear(s.lastPage)
+	}
 	if s.unfinishedSince.IsZero() {
 		s.unfinishedSince = m.now
 	}
@@ -112,7 +124,11 @@ func (m *Machine) sweepPartitions(by time.Time, selects func(ring.PartitionID) b
 			done()
 			return
 		}
-		s := &partitionExpirySweep{partition: p, question: replica.Expired{By: by, Limit: m.config.Pages.Sweep}}
+		s := &partitionExpirySweep{
+			partition: p,
+			question:  replica.Expired{By: by, Limit: m.config.Pages.Sweep},
+			failed:    make(map[string]int),
+		}
 		s.then = func() {
 			isComplete = isComplete && !s.hasFailed
 			if s.firstKept != 0 && s.firstKept <= upTo.UnixMilli() {
@@ -153,15 +169,18 @@ type partitionExpirySweep struct {
 	largest int
 
 	deleting, bytes int // the deletions in flight, and their size
-	failed          int // deletions that have failed since the last success
+	// failed counts, for each bucket type, the deletions that have failed since the last success. The
+	// keys of one type have the same owners, so they tend to fail together.
+	failed map[string]int
+	// givenUp lists the bucket types whose keys are left for the next sweep.
+	givenUp []string
 }
 
 // advanceSweep starts as many deletions as the limits allow. Once all deletions of a page have
 // started, it requests the next page.
 func (m *Machine) advanceSweep(s *partitionExpirySweep) {
-	if s.failed >= m.config.Pages.SweepFailures {
-		s.waiting = nil
-		s.isOver = true
+	if len(s.givenUp) > 0 {
+		s.waiting = slices.DeleteFunc(s.waiting, func(w replica.Write) bool { return slices.Contains(s.givenUp, w.Key.Type) })
 	}
 	for len(s.waiting) > 0 && s.hasCapacity(m.sweeping.window()) {
 		m.deleteNext(s)
@@ -184,6 +203,9 @@ func (s *partitionExpirySweep) hasCapacity(window int) bool {
 
 func (m *Machine) listExpired(s *partitionExpirySweep) {
 	s.isListing = true
+	if len(s.givenUp) > 0 { // cursors sort like the expiry index
+		s.question.From = max(s.question.From, m.sweeping.lastPage[s.partition])
+	}
 	askOwn(m, s.partition, s.question, func(a replica.ExpiredAnswer, ok bool) {
 		if !ok {
 			s.hasFailed = true
@@ -191,6 +213,9 @@ func (m *Machine) listExpired(s *partitionExpirySweep) {
 		s.firstKept = cmp.Or(s.firstKept, a.FirstKept)
 		s.isListing = false
 		s.isOver = a.Next == ""
+		if ok && s.isOver {
+			m.sweeping.lastPage[s.partition] = s.question.From
+		}
 		s.question.From = a.Next
 		s.largest = a.Largest
 		for i, k := range a.Keys {
@@ -213,10 +238,15 @@ func (m *Machine) deleteNext(s *partitionExpirySweep) {
 		if d.Err != nil && replica.KindOf(d.Err) != replica.KindPrecondition {
 			s.hasFailed = true
 		}
+		bucketType := w.Key.Type
 		if d.Err != nil {
-			s.failed++
+			s.failed[bucketType]++
 		} else {
-			s.failed = 0
+			delete(s.failed, bucketType)
+		}
+		if s.failed[bucketType] == m.config.Pages.SweepFailures {
+			s.givenUp = append(s.givenUp, bucketType)
+			s.hasFailed = true
 		}
 		m.advanceSweep(s)
 	})

@@ -83,7 +83,7 @@ func (h *harness) expire(p ring.PartitionID, letters string) {
 	})
 }
 
-// A sweep goes on past keys that it can't delete, unless too many fail in a row. Then it takes the next partition.
+// A sweep goes on past keys that it can't delete, unless too many fail in a row. Then it gives their bucket type up.
 func TestSweepLimits(t *testing.T) {
 	for _, c := range []struct {
 		failures int
@@ -108,6 +108,66 @@ func TestSweepLimits(t *testing.T) {
 			h.want(fmt.Sprintf("%+v, minute %d", c, i), got, want)
 		}
 	}
+}
+
+// Keys that can't be deleted hold up no other bucket type, and most sweeps list only a few of them.
+func TestSweepPassesABlockedType(t *testing.T) {
+	h := newQuiet(t, selfOwns)
+	h.machine.config.Pages.Sweep = 10
+	h.machine.config.Pages.SweepFailures = 20
+	var index []replica.Key // in the order of their expiries, which is also that of their names
+	expire := func(bucketType string, from, to int) {
+		for i := from; i < to; i++ {
+			index = append(index, replica.Key{Type: bucketType, Key: fmt.Sprintf("%04d", i)})
+		}
+		slices.SortFunc(index, func(a, b replica.Key) int { return strings.Compare(a.Key, b.Key) })
+	}
+	blocked, listed := "pair", 0
+	h.hold = func(a Action) bool {
+		h.err = nil
+		if d, ok := a.Do.(Delete); ok && d.Write.Key.Type == blocked {
+			h.err = errFailed
+		} else if ok {
+			index = slices.DeleteFunc(index, func(k replica.Key) bool { return k == d.Write.Key })
+		}
+		return false
+	}
+	on(h, 2, func(_ ring.MemberID, m replica.Expired) replica.Message {
+		var a replica.ExpiredAnswer
+		for _, k := range index {
+			if len(a.Keys) == m.Limit {
+				a.Next = k.Key
+				break
+			}
+			if k.Key >= m.From {
+				a.Keys = append(a.Keys, k)
+			}
+		}
+		a.Contexts = make([]causal.Vector, len(a.Keys))
+		listed += len(a.Keys)
+		return a
+	})
+	expire("pair", 0, 500)
+	expire("pair", 501, 1000)
+	expire("default", 1000, 1005)
+	h.pass(2 * time.Minute)
+	h.want("keys left", len(index), 999)
+
+	expire("pair", 1005, 1105)
+	expire("default", 1105, 1110)
+	listed = 0
+	h.pass(time.Minute)
+	h.want("keys left after more have expired", len(index), 1099)
+	h.want("the earlier ones are not listed again", listed < 200, true)
+	h.want("the sweeps count as incomplete", h.status().ExpiryLag > 0, true)
+
+	expire("default", 500, 501)
+	h.pass(time.Hour)
+	h.want("keys left after one has arrived late", len(index), 1099)
+
+	blocked = ""
+	h.pass(time.Minute)
+	h.want("keys left in the end", len(index), 0)
 }
 
 // A sweep goes by the time of most clocks, not by the member's own. Its deletions suit the data type, and are

@@ -14,7 +14,9 @@ import (
 	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
 )
 
 // startSweeping starts three members that own all partitions, and that often look for expired values.
@@ -28,6 +30,43 @@ func startSweeping(t *testing.T) []*membertest.Member {
 	membertest.CommitAll(t, members[0], nil)
 	membertest.Connect(t, members...)
 	return members
+}
+
+// With a member down, the keys of a type with n=2 can't be deleted. Those of other types that expire later still are.
+func TestExpiryGoesOnBehindUndeletableKeys(t *testing.T) {
+	t.Parallel()
+	cluster := membertest.StartCluster(t, 3)
+	cluster.Create(t, replica.NewBucketType("pair", 2))
+	for _, m := range cluster.Members {
+		wait.Until(t, "all members vote", func() bool { return len(m.Node.Voters()) == 3 })
+	}
+	const p = 3
+	first, second := cluster.Owner(p, 0), cluster.Owner(p, 1)
+	expired := func(expiry int64) []byte {
+		dot := causal.Dot{Actor: replica.NewActor(membertest.Serial.Add(1)<<8, 1), Counter: 1}
+		value := causal.Sibling{Dot: dot, Value: []byte("v"), ValueSize: 1, Expiry: expiry}
+		return causal.AppendObject(nil, causal.Write(causal.Object{}, causal.Context{}, value))
+	}
+	last := replica.Store{Key: membertest.KeyIn(first, "default", p), Object: expired(2000)}
+	for _, m := range cluster.Members {
+		expect.NoError(t, membertest.FailureOf(membertest.Ask(t, m, m, p, last)))
+	}
+	undeletable := new(storage.Batch)
+	for range 2500 { // more than may fail, and be in flight meanwhile
+		k := membertest.KeyIn(first, "pair", p)
+		undeletable.Set(membertest.DataKey(p, k), expired(1000))
+		undeletable.Set(storage.AppendExpiryKey(nil, p, 1000, []byte(k.Type), []byte(k.Bucket), []byte(k.Key)), nil)
+	}
+	membertest.Stop(t, second)
+	membertest.Stop(t, first)
+	disk := membertest.OpenStoreIn(t, first.Path("store"))
+	expect.NoError(t, expect.ErrOf(disk.Apply(undeletable)))
+	expect.NoError(t, disk.Close())
+
+	config := first.Config
+	config.SweepEvery = 200 * time.Millisecond
+	first = membertest.StartConfig(t, config)
+	wait.Until(t, "the last key is deleted", func() bool { return first.Metric(t, "expired_deleted_total") > 0 })
 }
 
 // Strict keys keep their values and versions while a member joins, one leaves, and one is rebuilt.
