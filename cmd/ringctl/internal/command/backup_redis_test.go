@@ -53,6 +53,38 @@ func sameReplies(t *testing.T, a, b *redistest.Conn, commands string) {
 	}
 }
 
+// Small keys may be left with pages. Whether they can be exported depends only on their present size.
+func TestExportOfSmallRedisKeysWithPages(t *testing.T) {
+	t.Parallel()
+	cluster, dir := startWithRedisPort(t), t.TempDir()
+	s := &session{t: t, env: map[string]string{addrVariable: cluster.Addresses()[0]}}
+	c := redistest.Dial(t, cluster.Member("m1").Endpoints().Redis)
+	addMany(t, c, "RPUSH {beside}large", "%01000d", 100)
+	addMany(t, c, "HSET {beside}hash", "%[1]d %0100[1]d", 150)
+	addMany(t, c, "RPUSH trimmed", "%01000d", 100)
+	addMany(t, c, "ZADD sorted", "%[1]d %0100[1]d", 500)
+	addMany(t, c, "MSET", "{tag}%[1]d %0500[1]d", 100)
+	addMany(t, c, "DEL", "{tag}%d", 55)
+	c.Talk(`DEL {beside}large => 1
+		LTRIM trimmed 0 29 => OK
+		PEXPIREAT trimmed 4102444800000 => 1
+		ZREMRANGEBYRANK sorted 0 299 => 300`)
+
+	file := filepath.Join(t.TempDir(), "export")
+	s.ok("export", "--all", file)
+	s.ok("export", "--bucket-type", "redis", "--bucket", "0", file)
+	s.ok("import", file, "--bucket-type", "redis", "--bucket", "1")
+	copied := redistest.Dial(t, cluster.Member("m1").Endpoints().Redis)
+	copied.Talk("SELECT 1 => OK")
+	sameReplies(t, copied, c,
+		"DBSIZE; HGETALL {beside}hash; LRANGE trimmed 0 -1; PEXPIRETIME trimmed; ZRANGE sorted 0 -1 WITHSCORES; MGET {tag}0 {tag}99")
+
+	s.ok("backup", dir)
+	if got := parse(t, s.ok("restore", dir, "-o", "json")); got["written"] != 0.0 || got["kept"] != 0.0 {
+		t.Errorf("a restore of what is there: %v", got)
+	}
+}
+
 func TestBackupOfLargeRedisKeys(t *testing.T) {
 	t.Parallel()
 	cluster, dir := startWithRedisPort(t), t.TempDir()

@@ -12,22 +12,46 @@ import (
 	"github.com/ringd/ringd/internal/feature/redis/value"
 )
 
-// Saved returns a copy of the keyset for a backup, with only the unexpired keys and without their
-// WATCH stamps. It reports false if the keyset must be backed up in parts instead (see
-// BackupCursor.Read), because its data is split into pages or uses an encoding that older releases
-// can't read.
-func (g *Keyset) Saved(now time.Time) (_ *Keyset, isWhole bool) {
-	if g.HasShelf() {
-		return nil, false
+// Saved returns a copy of the keyset for a backup or an export, with only the unexpired keys, and without
+// pages and WATCH stamps. It returns nil if the keyset must be backed up in parts instead (see
+// BackupCursor.Read), because it is too large to do without its pages, or uses an encoding that older
+// releases can't read.
+//
+// A small keyset may have pages, because it has shrunk, or because it had a large key. Saved loads them.
+func (g *Keyset) Saved(now time.Time) (_ *Keyset, err error) {
+	defer paged.Catch(&err)
+	if g.shelf.Bytes() > plainBytesMax {
+		return nil, nil
 	}
 	live := g.Live(now)
+	bytes := 0
+	for _, e := range live {
+		bytes += value.SizeOf(e.encoded)
+	}
+	if bytes > plainBytesMax && (g.HasShelf() || ArePaged(live)) {
+		return nil, nil
+	}
 	for i := range live {
 		live[i].Stamp = 0
-		if !value.IsStoredPlain(live[i].encoded) {
-			return nil, false
+		if live[i], err = g.withoutPages(live[i]); err != nil || !value.IsStoredPlain(live[i].encoded) {
+			return nil, err
 		}
 	}
-	return &Keyset{entries: live, bytes: SizeOf(live)}, true
+	return &Keyset{entries: live, bytes: SizeOf(live)}, nil
+}
+
+// withoutPages returns e with its value inline, unless that value is too large for it.
+func (g *Keyset) withoutPages(e Entry) (_ Entry, err error) {
+	defer paged.Catch(&err)
+	if !e.IsPaged() {
+		return e, nil
+	}
+	v, err := e.valueIn(g.Pages)
+	if err == nil && v.Size() <= plainBytesMax {
+		e.encoded = value.Append(nil, value.Gather(v))
+		e.decoded = nil
+	}
+	return e, err
 }
 
 // Digest returns a hash of the keyset's keys and values. For data stored in separate pages, hashing

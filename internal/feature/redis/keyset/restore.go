@@ -38,7 +38,7 @@ func (r *Round) restore(s *Step) Result {
 		g.isFlushed = true
 		r.hasEffect = true
 	}
-	writes := slices.DeleteFunc(slices.Clone(s.Entries), func(e Entry) bool { return IsSameKey(e, g.Entry(e.Name)) })
+	writes := slices.DeleteFunc(slices.Clone(s.Entries), g.hasSame)
 	if s.Kind == StepReplace {
 		writes = append(r.removals(s), writes...)
 	}
@@ -58,6 +58,13 @@ func (r *Round) restore(s *Step) Result {
 		r.write(e)
 	}
 	return Result{}
+}
+
+// hasSame reports whether g has the key e, which has no pages, with the same expiry and value. A key whose
+// pages can't be loaded differs, so that a restore can replace it.
+func (g *Keyset) hasSame(e Entry) bool {
+	present, err := g.withoutPages(g.Entry(e.Name))
+	return err == nil && IsSameKey(e, present)
 }
 
 // removals returns the deletions of a StepReplace: one for each existing key that the step covers

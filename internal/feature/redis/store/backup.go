@@ -32,7 +32,7 @@ type KeysetBackup struct {
 	// Bookmark, if not nil, must be passed to SaveMore to get the remaining parts.
 	Bookmark []byte
 	// Digest is a hash of the snapshot being backed up (see keyset.Keyset.Digest). It is 0 unless
-	// the keyset has pages or needs a Bookmark.
+	// the Parts come from pages or need a Bookmark.
 	Digest uint64
 }
 
@@ -121,11 +121,14 @@ func (s *Store) saveState(id keyset.ID, g *keyset.Keyset) (KeysetBackup, error) 
 	if err != nil {
 		return KeysetBackup{}, err
 	}
-	clusterState := s.member.State()
-	if keys, isWhole := g.Saved(s.member.TimeOfDay().Earliest); isWhole && len(keys.Names()) == 0 {
+	switch keys, err := g.Saved(s.member.TimeOfDay().Earliest); {
+	case err != nil:
+		return KeysetBackup{}, err
+	case keys == nil:
+	case len(keys.Names()) == 0:
 		return KeysetBackup{}, nil
-	} else if isWhole {
-		if whole := keys.Encode(); len(whole) <= clusterState.Settings.ValueBytesMax {
+	default:
+		if whole := keys.Encode(); len(whole) <= s.member.State().Settings.ValueBytesMax {
 			return KeysetBackup{Whole: whole, ExpiresAt: keys.ExpiresAt()}, nil
 		}
 	}

@@ -20,12 +20,15 @@ func Settle(v Value, store paged.Store, bytesMax int) Value {
 	}
 	switch isPaged := IsPaged(v); {
 	case isPaged && v.Size() <= gatheredBytesMax:
-		return v.moved(paged.IntoMemory{})
+		return Gather(v)
 	case isPaged || v.Size() > bytesMax:
 		return v.moved(paged.IntoStore{Store: store})
 	}
 	return v
 }
+
+// Gather loads all pages of v, and returns the same value without pages.
+func Gather(v Value) Value { return v.moved(paged.IntoMemory{}) }
 
 // PageOut returns v with all its contents moved into pages in store, regardless of its size.
 func PageOut(v Value, store paged.Store) Value {

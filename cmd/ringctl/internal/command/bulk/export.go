@@ -137,7 +137,9 @@ func runExport(ctl *cli.Session, cmd *cobra.Command, f exportFlags, path string)
 	if f.all && !cmd.Flags().Changed("bucket-type") {
 		f.bucketType = ""
 	}
-	if f.all || bucketType.GetData() != ringdv1.DataKind_DATA_KIND_NONE {
+	// A get returns Redis' keys as they are stored. Only a scan loads the pages that small keys may have.
+	scansRedis := bucketType.GetName() == redisrecord.Type && bucketType.GetStrict() && len(f.read.Options(cmd)) == 0
+	if f.all || scansRedis || bucketType.GetData() != ringdv1.DataKind_DATA_KIND_NONE {
 		if scan, err = exportScan(ctl, cmd, f, c, bucketType); err != nil {
 			return err
 		}
@@ -218,8 +220,8 @@ func exportBucketScan(
 	}, nil
 }
 
-// exportScan returns the scan configuration for exporting all buckets, or a bucket of a data type
-// such as a set. An empty f.bucketType selects all bucket types.
+// exportScan returns the scan configuration for exporting all buckets, a Redis database, or a bucket
+// of a data type such as a set. An empty f.bucketType selects all bucket types.
 func exportScan(
 	ctl *cli.Session, cmd *cobra.Command, f exportFlags, c *client.Client, t *ringdv1.BucketType,
 ) (*exporting.ScanConfig, error) {
