@@ -1942,6 +1942,7 @@ type SalvageRequest struct {
 	StrictKeys bool `protobuf:"varint,2,opt,name=strict_keys,json=strictKeys,proto3" json:"strict_keys,omitempty"`
 	// in_doubt has the member write the values of other keys that the owners can't tell from deleted ones: the
 	// directory's last writes, once the cluster has removed their stuck tombstones. Without it, they count as objects_left.
+	// With strict_keys, the same holds for the keys of unfinished transactions, of which only a part may come back.
 	InDoubt       bool `protobuf:"varint,3,opt,name=in_doubt,json=inDoubt,proto3" json:"in_doubt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

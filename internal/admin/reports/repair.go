@@ -114,6 +114,7 @@ type SalvageScope struct {
 	// StrictKeys selects the strict keys that the cluster has no value for.
 	StrictKeys bool
 	// InDoubt selects the member's last writes of other keys, if the owners have given them up.
+	// With StrictKeys, it also selects the strict keys of unfinished transactions.
 	InDoubt bool
 }
 

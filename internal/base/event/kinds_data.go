@@ -47,7 +47,9 @@ var (
 	RecordUnrestored = failure("record_unrestored", "a corrupt record could not be restored").perMinute(20)
 	RedisContended   = info("redis_contended",
 		"Redis transactions across tags keep waiting for the same keys: give these keys one {tag}, or use a database from 16 on")
-	SalvageBegun   = warning("salvage_begun", "salvaging the data of a former member")
+	SalvageBegun     = warning("salvage_begun", "salvaging the data of a former member")
+	SalvageDiskFault = warning("salvage_disk_fault",
+		"the directory that is being salvaged has a fault, such as a corrupt file").perMinute(6)
 	SalvageInDoubt = warning("salvage_in_doubt",
 		"a lost key was in an unfinished transaction, of which only a part may have taken effect: check the transaction's keys")
 	StoreCorrupt    = failure("store_corrupt", "corruption on disk")

@@ -44,12 +44,18 @@ type salvageJob struct {
 	scope  reports.SalvageScope
 	// decided has the states that joint writes have decided, and that the store lacks at their keys.
 	decided map[replica.Key]replica.JointState
+	// unfinished has the keys of the transactions that may have taken effect only in part. If
+	// hasUnknownTransaction is set, any other strict key may belong to such a transaction too.
+	unfinished            map[replica.Key]bool
+	hasUnknownTransaction bool
 	// salt turns an actor into a new one of the same class.
 	salt causal.Actor
 
 	mu struct {
 		sync.Mutex
 		progress reports.SalvageProgress
+		// named has the keys that were reported as in doubt.
+		named map[replica.Key]bool
 	}
 }
 
@@ -73,6 +79,9 @@ func (mr *Runner) Salvage(ctx context.Context, scope reports.SalvageScope, repor
 	o.CacheBytes = salvageCache
 	o.OpenFilesMax = salvageFiles
 	o.Logger = mr.log
+	o.Event = func(e pebblestore.Event) { // The store's own events would raise alarms about this member's disk.
+		event.SalvageDiskFault.Report(mr.log, "directory", scope.Directory, "fault", e.Kind.Name, "detail", e.Detail)
+	}
 	store, err := pebblestore.Open(old.Path(datadir.StoreDir), o)
 	if err != nil {
 		return replica.Errorf(replica.KindPrecondition, "the store in the data directory %s can't be read: %v",
@@ -81,6 +90,8 @@ func (mr *Runner) Salvage(ctx context.Context, scope reports.SalvageScope, repor
 	defer store.Close()
 	event.SalvageBegun.Report(mr.log, "directory", scope.Directory, "member", old.Name(), "id", old.ID())
 	s := &salvageJob{runner: mr, old: old, store: store, report: report, scope: scope}
+	s.unfinished = make(map[replica.Key]bool)
+	s.mu.named = make(map[replica.Key]bool)
 	s.salt = causal.Actor(rand.Uint64() << 8)
 	s.count(func(p *reports.SalvageProgress) {
 		p.Member = old.ID()
@@ -94,6 +105,7 @@ func (mr *Runner) Salvage(ctx context.Context, scope reports.SalvageScope, repor
 	if err := s.readJoints(ctx); err != nil {
 		return replica.Errorf(replica.KindUnavailable, "the unfinished transactions in %s can't be checked: %v", scope.Directory, err)
 	}
+	s.readLedgers(ctx, partitions)
 	defer s.keepTimersPaused(ctx)()
 	forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) {
 		s.partition(ctx, p)

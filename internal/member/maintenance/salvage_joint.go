@@ -1,11 +1,11 @@
 package maintenance
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 
-	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/vnode"
@@ -15,15 +15,12 @@ import (
 // before any key is salvaged.
 //
 // A decided record has states that the member may not have stored yet, so readJoints enters them in
-// s.decided. A pending record does not show whether the other owners have committed it. So the operator
-// is told of each of its keys that the cluster lacks.
+// s.decided. A pending record does not show whether the other owners have committed it, so its keys are
+// in doubt.
 func (s *salvageJob) readJoints(ctx context.Context) error {
 	joints, err := vnode.ReadJoints(s.store)
-	if errors.Is(err, vnode.ErrCorruptJoint) {
-		s.count(func(sum *reports.SalvageProgress) {
-			sum.RecordsDamaged++
-			sum.LastError = errors.New("the record of an unfinished transaction is corrupt, so only a part of it may come back")
-		})
+	if errors.Is(err, vnode.ErrCorruptJoint) || vnode.IsCorrupt(err) {
+		s.reportUnknownTransaction(err)
 	} else if err != nil {
 		return err
 	}
@@ -35,11 +32,14 @@ func (s *salvageJob) readJoints(ctx context.Context) error {
 			}
 		}
 	}
+	for _, record := range joints.Decided {
+		if err := s.checkJoint(ctx, record.Offers[0], true); err != nil {
+			return err
+		}
+	}
 	for _, record := range joints.Pending {
-		for _, state := range record.Offers[0] {
-			if err := s.checkPending(ctx, state.Key); err != nil {
-				return fmt.Errorf("reading the key %q in bucket %q: %w", state.Key.Key, state.Key.Bucket, err)
-			}
+		if err := s.checkJoint(ctx, record.Offers[0], false); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -62,14 +62,37 @@ func (s *salvageJob) enterDecided(state replica.JointState) error {
 	return err
 }
 
-// checkPending reports k, a key of a pending record, as in doubt if the cluster lacks it.
-func (s *salvageJob) checkPending(ctx context.Context, k replica.Key) error {
-	if _, isKnown := s.runner.node.State().BucketType(k.Type); !isKnown {
+// checkJoint enters the keys of a joint write in s.unfinished, and reports those that the cluster lacks.
+// It does neither if the write is sure to come back whole. That is so if it is decided, and the cluster
+// has no other value than the store for any of its keys.
+func (s *salvageJob) checkJoint(ctx context.Context, states []replica.JointState, isDecided bool) error {
+	isWhole := isDecided
+	var lacking []replica.Key
+	for _, state := range states {
+		k := state.Key
+		if _, isKnown := s.runner.node.State().BucketType(k.Type); !isKnown {
+			continue
+		}
+		found, err := s.runner.coord.Get(ctx, replica.Get{Key: k})
+		if err != nil {
+			return fmt.Errorf("reading the key %q in bucket %q: %w", k.Key, k.Bucket, err)
+		}
+		if !found.Object.Live() {
+			lacking = append(lacking, k)
+			continue
+		}
+		old, err := s.oldObject(k)
+		isSame := err == nil && old.Live() && bytes.Equal(old.Siblings[0].Value, found.Object.Siblings[0].Value)
+		isWhole = isWhole && isSame
+	}
+	if isWhole {
 		return nil
 	}
-	found, err := s.runner.coord.Get(ctx, replica.Get{Key: k})
-	if err == nil && !found.Object.Live() {
+	for _, state := range states {
+		s.unfinished[state.Key] = true
+	}
+	for _, k := range lacking {
 		s.reportInDoubt(k)
 	}
-	return err
+	return nil
 }

@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -38,7 +39,7 @@ type strictValue struct {
 }
 
 // strictKey compares v, a value from the store being salvaged, with the key's value in the cluster,
-// and counts the outcome. If the cluster has no value and s.scope.StrictKeys is set, it writes v.
+// and counts the outcome. If the cluster has no value and s.mayWrite allows it, it writes v.
 // If v holds keys of the Redis port, it does that for each of them. As in a restore, an entity without
 // state and timers counts as having no value.
 //
@@ -48,16 +49,15 @@ type strictValue struct {
 // from a leader's term that it has already merged, even if the cluster has lost the key since.
 func (s *salvageJob) strictKey(ctx context.Context, v strictValue) error {
 	if id, isKeyset := store.KeysetAt(v.bucketType, v.key); isKeyset {
-		counts, err := s.runner.redis.Salvage(ctx, id, store.OldKeyset{Value: v.old.Value, Read: s.oldObject}, s.scope.StrictKeys)
+		counts, err := s.runner.redis.Salvage(ctx, id, store.OldKeyset{Value: v.old.Value, Read: s.oldObject}, s.mayWrite(v.key))
 		s.count(func(sum *reports.SalvageProgress) {
-			sum.StrictKeysMissing += counts.Missing
 			sum.StrictKeysWritten += counts.Written
 			sum.StrictKeysDiffering += counts.Differing
 		})
-		if counts.IsInDoubt {
+		if counts.MayBeLost {
 			s.reportInDoubt(v.key)
 		}
-		return err
+		return cmp.Or(err, s.leaveMissing(counts.Missing))
 	}
 	found, err := s.runner.coord.Get(ctx, replica.Get{Key: v.key})
 	if err != nil {
@@ -82,9 +82,9 @@ func (s *salvageJob) strictKey(ctx context.Context, v strictValue) error {
 		w.IfAbsent = false
 		w.IfMatch = true
 	}
-	if !s.scope.StrictKeys {
-		s.count(func(sum *reports.SalvageProgress) { sum.StrictKeysMissing++ })
-		return nil
+	s.reportInDoubt(v.key)
+	if !s.mayWrite(v.key) {
+		return s.leaveMissing(1)
 	}
 	return s.writeStrictKey(ctx, w)
 }

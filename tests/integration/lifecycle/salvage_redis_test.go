@@ -10,12 +10,15 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/admin/reports"
+	"github.com/ringd/ringd/internal/feature/redis/command"
+	"github.com/ringd/ringd/internal/feature/redis/keyset"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/txn"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/vnode"
 )
@@ -47,51 +50,79 @@ func TestSalvageRedisKeys(t *testing.T) {
 	})
 
 	type counts struct{ Missing, Written, Differing, Left int }
-	salvage := func(objects map[replica.Key]causal.Object, writes bool, want counts) (lastError string) {
+	salvage := func(records map[replica.Key][]byte, scope reports.SalvageScope, want counts) (lastError string) {
 		t.Helper()
 		expect.NoError(t, os.RemoveAll(old.Path("store")))
 		store := membertest.OpenStoreIn(t, old.Path("store"))
-		for k, o := range objects {
-			membertest.SetRecord(t, store, membertest.DataKey(a.State().Partition(k), k), causal.AppendObject(nil, o))
+		for k, record := range records {
+			setStrictRecord(t, store, a.State().Partition(k), k, record)
 		}
 		expect.NoError(t, store.Close())
 		var p reports.SalvageProgress
-		scope := reports.SalvageScope{Directory: old.Config.DataDir, StrictKeys: writes}
+		scope.Directory = old.Config.DataDir
 		expect.NoError(t, a.Salvage(t.Context(), scope, func(latest reports.SalvageProgress) { p = latest }))
 		lastError = fmt.Sprint(p.LastError)
 		got := counts{p.StrictKeysMissing, p.StrictKeysWritten, p.StrictKeysDiffering, p.ObjectsLeft}
 		expect.Equal(t, "counts; last error: "+lastError, got, want)
 		return lastError
 	}
-	salvage(disk, false, counts{Missing: 2, Differing: 1})
+	strictKeys := reports.SalvageScope{StrictKeys: true}
+	salvage(disk, reports.SalvageScope{}, counts{Missing: 2, Differing: 1})
 	expect.Equal(t, "keys without the flag", execute("exists large {t}lost"), ":0")
 
 	withoutPages := maps.Clone(disk)
-	maps.DeleteFunc(withoutPages, func(k replica.Key, _ causal.Object) bool { return isPage(k) })
-	lastError := salvage(withoutPages, true, counts{Written: 1, Differing: 1, Left: 1})
+	maps.DeleteFunc(withoutPages, func(k replica.Key, _ []byte) bool { return isPage(k) })
+	lastError := salvage(withoutPages, strictKeys, counts{Written: 1, Differing: 1, Left: 1})
 	expect.Equal(t, "the error names the cause", strings.Contains(lastError, "another lost disk"), true)
 	expect.Equal(t, "keys without pages", execute("exists large deleted"), ":0")
 	expect.Equal(t, "keys of the tag", execute("mget {t}lost {t}changed {t}same"), "*3 $1 1 $1 2 $1 1")
 
-	salvage(disk, true, counts{Written: 1, Differing: 1})
+	salvage(disk, strictKeys, counts{Written: 1, Differing: 1})
 	checkLargeKey(a)
+
+	execute("set primary 1")
+	execute("set finished 1")
+	disk = redisObjectsOf(t, a)
+	execute("del primary")
+	execute("del finished")
+	primary, finished := keyset.Of(command.Key{Name: "primary"}).Key(), keyset.Of(command.Key{Name: "finished"}).Key()
+	committed := map[replica.Key][]byte{primary: withCommit(t, disk[primary], finished), finished: disk[finished]}
+	lastError = salvage(committed, strictKeys, counts{Left: 2})
+	expect.Equal(t, "the error names the flag", strings.Contains(lastError, "--in-doubt"), true)
+	expect.Equal(t, "keys of the transaction", execute("exists primary finished"), ":0")
+	salvage(committed, reports.SalvageScope{StrictKeys: true, InDoubt: true}, counts{Written: 2})
+	expect.Equal(t, "keys of the transaction with the flag", execute("exists primary finished"), ":2")
+}
+
+// withCommit adds to the record of a keyset the commit record of a transaction that has written another one too.
+func withCommit(t *testing.T, record []byte, other replica.Key) []byte {
+	o, err := causal.DecodeObject(record)
+	expect.NoError(t, err)
+	stored := o.State()
+	g, err := keyset.Decode(stored.Value, nil)
+	expect.NoError(t, err)
+	g.Ledger.Commits = []txn.CommitRecord{{ID: 7, Others: []replica.Lock{{Key: other}}}}
+	stored.Value = g.Encode()
+	stored.ValueSize = len(stored.Value)
+	stored.Meta = replica.UnsettledGroup
+	return causal.AppendObject(nil, o)
 }
 
 func isPage(k replica.Key) bool { return k.Type == state.RedisPagesType }
 
-// redisObjectsOf returns the keysets and pages of database 0 that have a value.
-func redisObjectsOf(t *testing.T, m *membertest.Member) map[replica.Key]causal.Object {
+// redisObjectsOf returns the records of the keysets and pages of database 0 that have a value.
+func redisObjectsOf(t *testing.T, m *membertest.Member) map[replica.Key][]byte {
 	snapshot, err := m.Store.Engine().Snapshot()
 	expect.NoError(t, err)
 	defer func() { expect.NoError(t, snapshot.Close()) }()
-	objects := make(map[replica.Key]causal.Object)
+	objects := make(map[replica.Key][]byte)
 	for p := range ring.PartitionID(m.State().Ring.Partitions()) {
 		expect.NoError(t, vnode.Find(snapshot, p, 0, func(f vnode.Found) bool {
 			expect.NoError(t, f.Err)
 			o, err := causal.DecodeObject(f.Item.Object)
 			expect.NoError(t, err)
 			if o.Live() && f.Item.Key.Bucket == "0" {
-				objects[f.Item.Key] = o
+				objects[f.Item.Key] = f.Item.Object
 			}
 			return true
 		}))

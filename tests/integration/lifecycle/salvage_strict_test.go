@@ -2,15 +2,18 @@ package lifecycle_test
 
 import (
 	"cmp"
+	"crypto/rand"
 	"encoding/binary"
 	"hash/crc32"
 	"os"
+	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/testing/expect"
@@ -18,6 +21,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/txn"
+	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 )
 
@@ -37,6 +41,16 @@ func jointRecord(id uint64, isPending bool, objects map[replica.Key][]byte) []by
 		}
 	}
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
+}
+
+// setStrictRecord stores the record of a key, and lists the key as unsettled if a vnode would, or if
+// the record is unreadable.
+func setStrictRecord(t *testing.T, store storage.Engine, p ring.PartitionID, k replica.Key, record []byte) {
+	membertest.SetRecord(t, store, membertest.DataKey(p, k), record)
+	if o, err := causal.DecodeObject(record); err != nil || replica.IsUnsettled(k, o) {
+		entry := storage.AppendExpiryKey(nil, uint32(p), storage.UnsettledTime, []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
+		membertest.SetRecord(t, store, entry, nil)
+	}
 }
 
 // Salvage changes a strict key only if it is asked to, and only if the key has no value.
@@ -69,7 +83,7 @@ func TestSalvageStrictKeys(t *testing.T) {
 		expect.NoError(t, os.RemoveAll(old.Path("store")))
 		store := membertest.OpenStoreIn(t, old.Path("store"))
 		for k, record := range records {
-			membertest.SetRecord(t, store, membertest.DataKey(3, k), record)
+			setStrictRecord(t, store, 3, k, record)
 		}
 		for id, record := range joints {
 			membertest.SetRecord(t, store, storage.JointKey(uint64(id)), record)
@@ -78,9 +92,10 @@ func TestSalvageStrictKeys(t *testing.T) {
 	}
 	type counts struct{ Missing, Written, Differing, Left, Damaged uint64 }
 	admin := ringdv1.NewAdminClient(membertest.Dial(t, a, ""))
-	run := func(t *testing.T, strictKeys bool, want counts) {
+	runWith := func(t *testing.T, request *ringdv1.SalvageRequest, want counts) {
 		t.Helper()
-		stream, err := admin.Salvage(t.Context(), &ringdv1.SalvageRequest{Directory: old.Config.DataDir, StrictKeys: strictKeys})
+		request.Directory = old.Config.DataDir
+		stream, err := admin.Salvage(t.Context(), request)
 		expect.NoError(t, err)
 		var p *ringdv1.SalvageProgress
 		for !p.GetDone() {
@@ -91,6 +106,14 @@ func TestSalvageStrictKeys(t *testing.T) {
 		expect.Equal(t, "counts; last error: "+p.LastError, got, want)
 		expect.Equal(t, "copies changed or hinted", p.CopiesChanged+p.ObjectsHinted, 0)
 		expect.Equal(t, "an error and its partition are reported", p.LastError != "" && len(p.PartitionsLeft) == 1, want.Left > 0)
+	}
+	run := func(t *testing.T, strictKeys bool, want counts) {
+		t.Helper()
+		runWith(t, &ringdv1.SalvageRequest{StrictKeys: strictKeys}, want)
+	}
+	runInDoubt := func(t *testing.T, want counts) {
+		t.Helper()
+		runWith(t, &ringdv1.SalvageRequest{StrictKeys: true, InDoubt: true}, want)
 	}
 	kv := membertest.StrictClientOf(t, b, "strict")
 	newKey := func() replica.Key { return membertest.KeyIn(a, "strict", 3) }
@@ -132,6 +155,7 @@ func TestSalvageStrictKeys(t *testing.T) {
 	t.Run("unfinished transactions", func(t *testing.T) {
 		primary, changed, created, deleted := newKey(), newKey(), newKey(), newKey()
 		late, undecided, kept := newKey(), newKey(), newKey()
+		finished, lockedPrimary, unrelated := newKey(), newKey(), newKey()
 		kv.Write(kept.Key, "old")
 		before := causal.Sibling{Value: []byte("old")}
 		after := causal.Sibling{Value: []byte("new"), ValueSize: 3}
@@ -142,7 +166,7 @@ func TestSalvageStrictKeys(t *testing.T) {
 			return register(s)
 		}
 		commit := txn.CommitRecord{ID: 7, Others: []replica.Lock{{Key: late, Ticket: ballot - 1}}}
-		for _, k := range []replica.Key{changed, created, deleted} {
+		for _, k := range []replica.Key{changed, created, deleted, finished} {
 			commit.Others = append(commit.Others, replica.Lock{Key: k, Ticket: ballot})
 		}
 		decided := after
@@ -151,11 +175,17 @@ func TestSalvageStrictKeys(t *testing.T) {
 			primary: register(decided), changed: locked(before, after, primary), created: locked(none, after, primary),
 			deleted: locked(before, none, primary), late: locked(before, after, primary),
 			undecided: locked(before, after, newKey()), kept: locked(before, after, newKey()),
+			finished: register(after), lockedPrimary: locked(before, after, lockedPrimary), unrelated: oldValue,
 		})
-		run(t, false, counts{Missing: 5, Damaged: 6})
-		run(t, true, counts{Written: 5, Damaged: 6})
+		run(t, false, counts{Missing: 8, Damaged: 8})
+		run(t, true, counts{Written: 1, Left: 7, Damaged: 8})
+		for _, k := range []replica.Key{primary, changed, created, deleted, late, undecided, finished, lockedPrimary} {
+			expect.Equal(t, k.Key+" is found", kv.Read(k.Key).Found, false)
+		}
+		runInDoubt(t, counts{Written: 7, Damaged: 8})
 		for k, want := range map[replica.Key]string{
 			primary: "new", changed: "new", created: "new", deleted: "", late: "old", undecided: "old", kept: "old",
+			finished: "new", lockedPrimary: "old", unrelated: "old",
 		} {
 			expect.Equal(t, "value of "+k.Key, kv.Value(k.Key), want)
 		}
@@ -173,7 +203,9 @@ func TestSalvageStrictKeys(t *testing.T) {
 			undecided: oldValue, kept: oldValue,
 		}, decided, pending)
 		run(t, false, counts{Missing: 5, Damaged: 1})
-		run(t, true, counts{Written: 5, Damaged: 1})
+		run(t, true, counts{Written: 4, Left: 1, Damaged: 1})
+		expect.Equal(t, "the undecided key is found", kv.Read(undecided.Key).Found, false)
+		runInDoubt(t, counts{Written: 1, Damaged: 1})
 		for k, want := range map[replica.Key]string{
 			stored: "new", changed: "new", created: "new", deleted: "", rewritten: "later", undecided: "old", kept: "old",
 		} {
@@ -181,7 +213,12 @@ func TestSalvageStrictKeys(t *testing.T) {
 		}
 
 		fill(t, map[replica.Key][]byte{newKey(): oldValue}, []byte("corrupt"))
-		run(t, true, counts{Written: 1, Damaged: 1})
+		run(t, true, counts{Left: 1, Damaged: 1})
+		runInDoubt(t, counts{Written: 1, Damaged: 1})
+
+		// An owner that has survived has missed the decided write.
+		fill(t, nil, jointRecord(0, false, map[replica.Key][]byte{newKey(): after, kept: after}))
+		run(t, true, counts{Differing: 1, Left: 1, Damaged: 1})
 	})
 	// The value from before the transaction must not come back, because no later salvage would replace it.
 	t.Run("a commit record that only a later salvage can read", func(t *testing.T) {
@@ -200,11 +237,11 @@ func TestSalvageStrictKeys(t *testing.T) {
 		unreadable = binary.BigEndian.AppendUint32(unreadable, crc32.Checksum(unreadable, crc32.MakeTable(crc32.Castagnoli)))
 
 		fill(t, map[replica.Key][]byte{primary: unreadable, k: locked})
-		run(t, true, counts{Left: 2, Damaged: 1})
+		runInDoubt(t, counts{Left: 2, Damaged: 2})
 		expect.Equal(t, "the locked key is found", kv.Read(k.Key).Found, false)
 
 		fill(t, map[replica.Key][]byte{primary: decided, k: locked})
-		run(t, true, counts{Written: 2, Damaged: 2})
+		runInDoubt(t, counts{Written: 2, Damaged: 2})
 		expect.Equal(t, "value", kv.Value(k.Key), "new")
 	})
 	t.Run("a client writes between the read and the write", func(t *testing.T) {
@@ -243,6 +280,28 @@ func TestSalvageStrictKeys(t *testing.T) {
 		c.Filters[b].Clear()
 		run(t, true, counts{Written: 1})
 		expect.Equal(t, "value", kv.Value(k.Key), "old")
+	})
+	t.Run("a corrupt file is not blamed on the member that salvages", func(t *testing.T) {
+		records := make(map[replica.Key][]byte)
+		for range 200 {
+			records[newKey()] = register(causal.Sibling{Value: []byte(rand.Text())})
+		}
+		fill(t, records)
+		expect.NoError(t, membertest.OpenStoreIn(t, old.Path("store")).Close()) // turns the log into a table
+		tables, err := filepath.Glob(filepath.Join(old.Path("store"), "*.sst"))
+		expect.NoError(t, err)
+		for _, path := range tables {
+			contents, err := os.ReadFile(path)
+			expect.NoError(t, err)
+			contents[20] ^= 0xff
+			expect.NoError(t, os.WriteFile(path, contents, 0o600))
+		}
+		var last reports.SalvageProgress
+		scope := reports.SalvageScope{Directory: old.Config.DataDir}
+		expect.NoError(t, a.Salvage(t.Context(), scope, func(p reports.SalvageProgress) { last = p }))
+		expect.Says(t, last.LastError, "can't be read")
+		expect.Equal(t, "events that raise disk_failing", a.Metric(t, "events_total", "store_corrupt"), 0)
+		expect.Equal(t, "an event names the file", a.Metric(t, "events_total", "salvage_disk_fault") > 0, true)
 	})
 	t.Run("the bucket type was created again as another kind", func(t *testing.T) {
 		fill(t, map[replica.Key][]byte{newKey(): membertest.Object(1), membertest.KeyIn(a, "default", 3): oldValue})

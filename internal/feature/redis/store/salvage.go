@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
@@ -10,10 +11,11 @@ import (
 	"github.com/ringd/ringd/internal/feature/redis/paged"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/txn"
 )
 
 var errOldPageMissing = replica.Errorf(replica.KindPrecondition,
-	"a page of a large Redis key is neither in the directory nor in the cluster: the cluster has deleted it as garbage, or it is on another lost disk, which has to be salvaged first")
+	"a page of a large Redis key is missing or corrupt in the directory, and the cluster lacks it too: if it is on another lost disk, salvage that first")
 
 // An OldKeyset is a keyset on the disk of a removed member.
 type OldKeyset struct {
@@ -27,8 +29,18 @@ type OldKeyset struct {
 type SalvageCounts struct {
 	// Missing and Written count those that the cluster lacked. Differing counts the others.
 	Missing, Written, Differing int
-	// IsInDoubt says that the cluster may have lost a part of a transaction that was unfinished in the keyset.
-	IsInDoubt bool
+	// MayBeLost is set if the cluster lacks a key, or if the keyset has none, as when a transaction has
+	// deleted the only key, or is about to create it.
+	MayBeLost bool
+}
+
+// LedgerIn returns the locks and commit records in the stored value of a keyset.
+func LedgerIn(value []byte) (txn.Ledger, error) {
+	g, err := keyset.Decode(value, new(keysetPages)) // a ledger is not in pages
+	if err != nil {
+		return txn.Ledger{}, err
+	}
+	return g.Ledger.WithoutClaims(), nil
 }
 
 // Salvage compares the keys of old with the cluster's. If writes is set, it restores those that the
@@ -79,22 +91,22 @@ func (old OldKeyset) finishCommitted(g *keyset.Keyset) (err error) {
 		if err != nil {
 			return err
 		}
-		primary, err := keyset.Decode(storedIn(o).value, new(keysetPages)) // a ledger is not in pages
-		if err == nil && primary.Ledger.CommitOf(in.ID) != nil {
+		ledger, err := LedgerIn(storedIn(o).value)
+		if err == nil && ledger.CommitOf(in.ID) != nil {
 			g.Put(in.Claim.Writes...)
 		}
 	}
 	return nil
 }
 
-// compare returns the names of the keys in old that the cluster lacks. It sets Differing and IsInDoubt.
+// compare returns the names of the keys in old that the cluster lacks. It sets Differing and MayBeLost.
 func (s *Store) compare(id keyset.ID, old *keyset.Keyset) (missing []string, counts SalvageCounts, err error) {
 	defer paged.Catch(&err)
 	present, err := s.readKeyset(id, clock.Now().Add(s.callTime()))
 	if err != nil {
 		return nil, counts, err
 	}
-	isEmpty := true // as when a transaction has deleted the only key, or is about to create it
+	isEmpty := true
 	for _, e := range old.From(keyset.Place{}, s.member.TimeOfDay().Earliest) {
 		isEmpty = false
 		switch now := present.Entry(e.Name); {
@@ -104,8 +116,7 @@ func (s *Store) compare(id keyset.ID, old *keyset.Keyset) (missing []string, cou
 			counts.Differing++
 		}
 	}
-	mayBeLost := len(missing) > 0 || isEmpty
-	counts.IsInDoubt = mayBeLost && old.Ledger.SpansKeys(id.Key())
+	counts.MayBeLost = len(missing) > 0 || isEmpty
 	return missing, counts, nil
 }
 
@@ -152,12 +163,15 @@ type oldPages struct {
 
 // Load implements paged.Source.
 func (p *oldPages) Load(id paged.PageID) (*paged.Page, error) {
-	o, err := p.read(pageName{p.id, id}.key())
-	if stored, ok := pageIn(o); ok && err == nil {
+	o, diskErr := p.read(pageName{p.id, id}.key())
+	if stored, ok := pageIn(o); ok && diskErr == nil {
 		return paged.DecodePage(stored)
 	}
 	page, err := p.keysetPages.Load(id)
-	if err == error(errPageMissing) {
+	switch {
+	case err != nil && diskErr != nil:
+		return nil, fmt.Errorf("reading a page of a large Redis key from the directory: %w", diskErr)
+	case err == error(errPageMissing):
 		return nil, errOldPageMissing
 	}
 	return page, err

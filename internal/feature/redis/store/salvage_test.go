@@ -29,9 +29,25 @@ func TestSalvageKeepsThePagesThatItReads(t *testing.T) {
 		c.mu.Unlock()
 		counts, err := c.members[gateway].store.Salvage(t.Context(), id, old, true) // its cache is empty
 		c.must(err)
-		c.equal("counts", counts, SalvageCounts{Written: 1})
+		c.equal("counts", counts, SalvageCounts{Written: 1, MayBeLost: true})
 		time.Sleep(2 * keepFor)
 		c.expect("lrange list 0 -1", repeated("", "%01000d", 0, 2500)[1:])
+	})
+}
+
+// Another salvage may read the page, so the error must not send the operator to another disk.
+func TestSalvageReportsThePageThatItsDiskDoesNotReturn(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.collect()
+		id := keyset.Of(command.Key{Name: "list"})
+		c.expect(repeated("rpush list", "%01000d", 0, 100), "100")
+		old := OldKeyset{Value: storedIn(c.liveKeys()[id.Key()]).value}
+		errDisk := errors.New("input/output error")
+		old.Read = func(replica.Key) (causal.Object, error) { return causal.Object{}, errDisk }
+		c.expect("del list", "1")
+		time.Sleep(2 * keepFor)
+		_, err := c.members[gateway].store.Salvage(t.Context(), id, old, true)
+		c.equal("the error is the disk's", errors.Is(err, errDisk), true)
 	})
 }
 
@@ -76,7 +92,7 @@ func TestSalvageOfAnUnfinishedTransaction(t *testing.T) {
 			c.equal("a salvage that can't read the commit record fails", errors.Is(err, errDisk), true)
 			c.expect("exists k", "0")
 
-			salvage(SalvageCounts{Written: 1, IsInDoubt: true})
+			salvage(SalvageCounts{Written: 1, MayBeLost: true})
 			c.expect("get k", want)
 		})
 	}

@@ -35,7 +35,8 @@ A strict key that has a value in the cluster is never changed.
 
 Once the cluster has removed stuck tombstones of DIR's member, it can't tell that
 member's last writes from deleted ones. They are then left too, unless --in-doubt
-is given.
+is given. So are strict keys that were in an unfinished transaction, of which only
+a part may come back.
 
 The exit code is 1 if records are corrupt or could not be delivered. Run the command
 again to deliver the rest. It is also 1 if strict keys without a value in the cluster
@@ -57,7 +58,7 @@ were left alone. Without these flags, salvaging twice does no harm.`,
 	cmd.Flags().BoolVar(&request.StrictKeys, "strict-keys", false,
 		"write strict keys that have no value in the cluster; this can bring back keys that were deleted since")
 	cmd.Flags().BoolVar(&request.InDoubt, "in-doubt", false,
-		"write the member's last values that the cluster can't tell from deleted ones; this can bring back deleted keys")
+		"write the values that are in doubt too; this can bring back deleted keys, or a part of a transaction")
 	return cmd
 }
 
