@@ -170,7 +170,8 @@ func (c *Core) deleteAsRead(ctx context.Context, key *ringdv1.Key) (bool, error)
 		Options: k.Options,
 	}
 	if _, err = c.member.Write(ctx, w); replica.KindOf(err) == replica.KindPrecondition {
-		return false, nil
+		// The change may have kept the value, as a new expiry does. So the step has to be repeated.
+		return false, replica.Errorf(replica.KindAborted, "the key %.200q keeps changing: stop its writers", k.Key.Key)
 	}
 	return len(values) > 0, err
 }

@@ -8,6 +8,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/request/checks"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -37,6 +38,38 @@ func TestDropFailsOnlyWhenItStalls(t *testing.T) {
 			if (err == nil) != c.succeeds {
 				t.Errorf("%s: %v", name, err)
 			}
+		})
+	}
+}
+
+// renewing is a member at which a client writes a key again just before each of the next deletions of it.
+type renewing struct {
+	*owners
+	renewals int
+}
+
+func (r *renewing) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
+	if w.Delete && r.renewals > 0 {
+		r.renewals--
+		must(r.owners.Write(ctx, replica.Write{Key: w.Key, Value: []byte("renewed"), Request: checks.NewRequestID()}))
+	}
+	return r.owners.Write(ctx, w)
+}
+
+func TestStrictKeyThatChangesMeanwhileIsDeletedOrReported(t *testing.T) {
+	strict := replica.NewBucketType("strict", 3)
+	strict.Linearizable = true
+	strict.SetSloppy(false)
+	k := replica.Key{Type: strict.Name, Bucket: "b", Key: "session"}
+	for renewals, wantsDeleted := range map[int]bool{2: true, 1 << 20: false} {
+		synctest.Test(t, func(t *testing.T) {
+			m := &renewing{newOwners(t, replica.DataType{}, strict), renewals}
+			core := New(m, nil)
+			defer core.Close()
+			must(m.Write(t.Context(), replica.Write{Key: k, Value: []byte("first"), Request: checks.NewRequestID()}))
+			_, err := core.deleteKeys(t.Context(), strict, []byte(k.Bucket), [][]byte{[]byte(k.Key)})
+			equal(t, "the deletion has succeeded", err == nil, wantsDeleted)
+			equal(t, "the key has a value", must(m.Get(t.Context(), replica.Get{Key: k})).Object.Live(), !wantsDeleted)
 		})
 	}
 }
