@@ -114,3 +114,12 @@ func unavailable(needed, got int, maybe bool, last *replica.Error) *replica.Erro
 	}
 	return e
 }
+
+// rangeFailure is unavailable for the read of a range. An owner's KindPrecondition is about a stored value
+// that the index can't list, so it is passed on: a retry would not help.
+func rangeFailure(needed, got int, last *replica.Error) *replica.Error {
+	if last != nil && last.Kind == replica.KindPrecondition {
+		return last
+	}
+	return unavailable(needed, got, false, last)
+}

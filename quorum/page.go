@@ -91,7 +91,7 @@ func (l *pageRead) Step(now time.Time, e replica.Event) Effects {
 			return l.rest.Step(now, replica.Begin{})
 		}
 	case l.fan.cannotSucceed():
-		l.finish(&fx, Result{Err: unavailable(l.fan.need, l.fan.count(answered), false, l.fan.lastErr)})
+		l.finish(&fx, Result{Err: rangeFailure(l.fan.need, l.fan.count(answered), l.fan.lastErr)})
 	}
 	fx.Finished = l.done
 	fx.Tick = earliest(l.view.Deadline, l.fan.expire(now))

@@ -260,7 +260,7 @@ func (r *scanRead) settle(id ring.PartitionID) bool {
 }
 
 func (q *scanQuorum) failure() *replica.Error {
-	return unavailable(q.need, q.answered, false, q.lastErr)
+	return rangeFailure(q.need, q.answered, q.lastErr)
 }
 
 // failForMove ends the attempt, so that the ringFollower waits for the new owners of a partition.

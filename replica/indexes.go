@@ -18,10 +18,10 @@ type Indexes string
 const (
 	// indexesMax bounds the indexes of a bucket type, because each adds to the cost of every put.
 	indexesMax = 16
-	// indexNameBytesMax and indexFieldsMax bound the name and the terms of an index, which are part of
-	// each of its entries.
+	// indexNameBytesMax bounds the name of an index, which is part of each of its entries.
 	indexNameBytesMax = 128
-	indexFieldsMax    = 4
+	// IndexFieldsMax bounds the fields of a compound index, whose terms are part of each of its entries.
+	IndexFieldsMax = 4
 	// fieldSeparator is a control character, so no field has it, and release 0.8 refuses a type with it.
 	fieldSeparator = "\x1f"
 )
@@ -58,8 +58,8 @@ func checkIndexName(name string) error {
 				field)
 		case slices.Contains(fields[:i], field):
 			return Invalid("indexes", "%q has the field %q twice", name, field)
-		case i == indexFieldsMax:
-			return Invalid("indexes", "%q has %d fields, and the limit is %d", name, len(fields), indexFieldsMax)
+		case i == IndexFieldsMax:
+			return Invalid("indexes", "%q has %d fields, and the limit is %d", name, len(fields), IndexFieldsMax)
 		}
 	}
 	return nil

@@ -9,7 +9,6 @@ import (
 	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
-	"github.com/ringd/ringd/vnode"
 )
 
 var indexedKeys = flag.Int("indexed-keys", 2000, "the most keys in TestPageOfACompoundIndexReadsOnlyItsMatches")
@@ -23,18 +22,20 @@ func (b *bench) indexPeopleBy(names ...string) {
 	b.install()
 }
 
-func TestBuildSkipsAndReportsAValueWithTwoLists(t *testing.T) {
+func TestValueWithTwoListsRefusesQueriesUntilItIsReplaced(t *testing.T) {
 	b := newOwner(t)
 	b.indexPeopleBy()
 	b.do(replicated("people/a", `{"city":["Bern","Oslo"],"age":1}`, foreign(1)))
 	b.do(replicated("people/b", `{"city":["Bern","Oslo"],"age":[1,2]}`, foreign(2)))
 	b.do(replicated("people/c", `{"city":"Bern"}`, foreign(3)))
 	b.indexPeopleBy("city,age")
-	b.equal("entries", b.settleIndexes(), 2)
-	b.noticed(vnode.NoticeUnlisted, 1)
+	b.equal("entries", b.settleIndexes(), 3)
+	page := b.do(scanOf("people", "city,age")).(replica.MemberPage)
+	b.equal("entries of the refused page", len(page.Entries), 0)
+	b.equal("the refusal", page.Refused[0].Err.Kind, replica.KindPrecondition)
 	b.do(replicated("people/b", `{"city":"Bern","age":[1,2,3]}`, foreign(4), foreign(2)))
 	b.equal("entries after a new value", b.settleIndexes(), 5)
-	b.noticed(vnode.NoticeUnlisted, 1)
+	b.equal("the page", summaryOf(b.do(scanOf("people", "city,age"))), "5 []")
 }
 
 // With -v, the test prints how many entries and records a page of 20 reads.
@@ -66,7 +67,7 @@ func TestPageOfACompoundIndexReadsOnlyItsMatches(t *testing.T) {
 		}
 		simple, compound := readsOfPage("n", nil), readsOfPage("t,s,n", map[string][]byte{"t": []byte("t1"), "s": []byte("0")})
 		t.Logf("with %d keys, the simple index reads %d times, and the compound one %d times", keys, simple, compound)
-		b.equal("reads of the compound index", compound, simple)
+		b.equal("reads of the compound index", compound, simple+1) // it also looks for a value that it can't list
 		if first == 0 {
 			first = compound
 		}

@@ -114,8 +114,6 @@ const (
 	NoticeUnverified
 	// NoticeRebuildSource says that the vnode has read a page for another owner's rebuild.
 	NoticeRebuildSource
-	// NoticeUnlisted says that a compound index leaves out a value of Key, because it has too many terms.
-	NoticeUnlisted
 )
 
 // noticeKinds maps the events reported by a vnode's internal packages to their NoticeKind.
@@ -124,5 +122,5 @@ var noticeKinds = [...]NoticeKind{
 	records.NewActor: NoticeNewActor, records.OwnDots: NoticeOwnDots, records.Skew: NoticeSkew,
 	records.HintStored: NoticeHintStored, records.HintDropped: NoticeHintDropped,
 	records.Scanned: NoticeScanned, records.Unindexed: NoticeUnindexed,
-	records.Unsettled: NoticeUnsettled, records.Emptied: NoticeEmptied, records.Unlisted: NoticeUnlisted,
+	records.Unsettled: NoticeUnsettled, records.Emptied: NoticeEmptied,
 }

@@ -40,9 +40,6 @@ func (m *Member) recordNotice(n vnode.Notice) (isForMaintenance bool) {
 		event.RecordCorrupt.Report(m.config.Logger, "partition", n.Partition, "bucket",
 			n.Key.Bucket, "key", n.Key.Key, "error", n.Detail)
 		return true
-	case vnode.NoticeUnlisted:
-		event.ValueNotIndexed.Report(m.config.Logger, "bucket_type", n.Key.Type, "bucket", n.Key.Bucket,
-			"key", n.Key.Key, "error", n.Detail)
 	case vnode.NoticeWhole:
 		event.PartitionComplete.Report(m.config.Logger, "partition", n.Partition)
 	case vnode.NoticeLossAccepted:

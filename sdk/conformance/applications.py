@@ -210,7 +210,7 @@ class Applications(Case):
         self.assertRaisesRegex(ringd.InvalidRequest, "cursor", bucket.query_page, index, where=other, cursor=cursor)
         self.assertRaisesRegex(ringd.InvalidRequest, "pass a number", bucket.count_matches, index, where=where, gte="18")
         two_lists = {"tenant": [1, 2], "active": True, "age": [1, 2]}
-        self.assertRaisesRegex(ringd.InvalidRequest, "only one field", bucket.put, "k", two_lists)
+        self.assertRaisesRegex(ringd.InvalidRequest, "several terms in both", bucket.put, "k", two_lists)
 
     def test_delete_prefix(self) -> None:
         for type in "default", "strict":

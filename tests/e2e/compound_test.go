@@ -124,7 +124,7 @@ func TestCompoundIndexRefusals(t *testing.T) {
 	_, put := b.Put(within(t), "k", []byte(`{"a":[1,2],"b":[3,4]}`))
 	_, patch := b.Patch(within(t), "k", []byte(`{"b":[3,4]}`))
 	for _, err := range []error{put, patch} {
-		if !errors.Is(err, client.ErrInvalid) || !strings.Contains(err.Error(), "only one field") {
+		if !errors.Is(err, client.ErrInvalid) || !strings.Contains(err.Error(), "several terms in both") {
 			t.Errorf("a write of two lists: %v", err)
 		}
 	}
@@ -140,6 +140,45 @@ func TestCompoundIndexRefusals(t *testing.T) {
 		if r.Err == nil || !strings.Contains(r.Output(), want) {
 			t.Errorf("%s prints %q, want a refusal with %q", command, r.Output(), want)
 		}
+	}
+}
+
+// The index is added to stored orders. One of them has two separate lists, which a put would refuse.
+func TestCompoundQueryMissesNoStoredValue(t *testing.T) {
+	t.Parallel()
+	const index = "items.sku,items.qty"
+	cluster := proctest.StartPartitioned(t, 3, 8)
+	b := rangedBucket(t, cluster, &ringdv1.BucketType{Name: "orders", Separator: "/"})
+	put := func(key, value string) {
+		wait.For(t, "a put", func(ctx context.Context) error {
+			_, err := b.Put(ctx, key, []byte(value), client.Overwrite())
+			return err
+		})
+	}
+	put("u/1", `{"items":[{"sku":"tea","qty":1},{"sku":"jam","qty":2}]}`)
+	put("u/2", `{"items":[{"sku":"jam","qty":3},{"sku":"tea"}]}`)
+	put("u/3", `{"items":{"sku":["tea","jam"],"qty":[4,5]}}`)
+	ctl(t, cluster.Members[0], "bucket-type", "update", b.Type(), "--index", index)
+
+	tea := map[string]string{"items.sku": "tea"}
+	queries := []client.Query{{Index: index, Where: tea}, {Index: index, Where: tea, KeyPrefix: "u/"}}
+	for _, q := range queries {
+		wait.For(t, "a refusal that names the key", func(ctx context.Context) error {
+			var last error
+			for _, last = range b.Query(ctx, q) {
+				if last == nil {
+					t.Fatalf("%+v has a match", q)
+				}
+			}
+			if !errors.Is(last, client.ErrPrecondition) || !strings.Contains(last.Error(), `"u/3"`) {
+				return fmt.Errorf("%+v ends with: %w", q, last)
+			}
+			return nil
+		})
+	}
+	put("u/3", `{"items":{"sku":"tea","qty":[4,5]}}`)
+	for _, q := range queries {
+		wantMatches(t, b, q, "1 u/1", "4 u/3", "5 u/3")
 	}
 }
 

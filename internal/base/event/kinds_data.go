@@ -54,8 +54,6 @@ var (
 		"a lost key was in an unfinished transaction, of which only a part may have taken effect: check the transaction's keys")
 	StoreCorrupt    = failure("store_corrupt", "corruption on disk")
 	StoreError      = failure("store_error", "the store reports an error").perMinute(6)
-	ValueNotIndexed = warning("value_not_indexed",
-		"a compound index leaves out a stored value, so its queries don't find the key: write the value anew").perMinute(10)
 	StoreFailed     = failure("store_failed", "the store has failed: exiting").final()
 	StoreIncomplete = failure("store_incomplete",
 		"part of the store's data is gone, and is got back from the other owners before reads are answered")

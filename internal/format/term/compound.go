@@ -3,7 +3,6 @@ package term
 import (
 	"crypto/sha256"
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
 
@@ -69,52 +68,19 @@ func (c SortCode) Last() SortCode {
 	return SortCode(part)
 }
 
-// termsByField returns the terms that v has in each field of a compound index, or nil if it lacks a field.
-// It returns an error if v has too many tuples. As in MongoDB, only one field may have several terms, because
-// the number of tuples would otherwise be a product.
-func (v *parsedValue) termsByField(index string) ([][]Term, error) {
-	fields := replica.IndexFields(index)
-	terms := make([][]Term, len(fields))
-	for i, field := range fields {
-		terms[i] = v.appendTerms(nil, field)
-		if len(terms[i]) == 0 {
-			return nil, nil
-		}
-	}
-	several := ""
-	for i, field := range fields {
-		switch n := len(terms[i]); {
-		case n > PerIndexMax:
-			return nil, errTooManyTerms(n, index)
-		case n > 1 && several != "":
-			return nil, replica.Invalid("value",
-				"has several terms in both %q and %q, but the index %q allows that in only one field", several, field, index)
-		case n > 1:
-			several = field
-		}
-	}
-	return terms, nil
-}
+// CodeOfRefused is the only code of a value that a put would refuse for a compound index. Such a value is
+// older than the index, or was restored. Queries can't find it, so they fail while their bucket has this code.
+const CodeOfRefused SortCode = "!"
 
-// tuples yields the leading terms and the last term of each tuple that v has in a compound index. A value
-// that a put would refuse has none. The slice is valid only until the next tuple.
-func (v *parsedValue) tuples(index string) iter.Seq2[[]Term, Term] {
-	return func(yield func([]Term, Term) bool) {
-		byField, _ := v.termsByField(index)
-		count := 0
-		for _, terms := range byField {
-			count = max(count, len(terms))
-		}
-		tuple := make([]Term, len(byField))
-		for i := range count {
-			for field, terms := range byField {
-				tuple[field] = terms[min(i, len(terms)-1)]
-			}
-			if !yield(tuple[:len(tuple)-1], tuple[len(tuple)-1]) {
-				return
-			}
-		}
-	}
+// EntriesOfRefused returns the range of the entries with CodeOfRefused.
+func EntriesOfRefused() replica.KeyRange { return replica.PrefixRange(CodeOfRefused.Entry("")) }
+
+// ErrRefused returns the error of a query whose index has the given entry in EntriesOfRefused.
+func ErrRefused(index, entry string) *replica.Error {
+	_, key, _ := CutEntry(entry)
+	return replica.Errorf(replica.KindPrecondition,
+		"the index %q can't list the key %.200q, whose value has several terms in separate fields, or more than %d: "+
+			"change or delete that value", index, key, PerIndexMax)
 }
 
 // Leading is what a query asks of the leading fields of a compound index: a value for each, which matches

@@ -16,6 +16,8 @@ import (
 // metaPrefix begins the name of an indexed field that is an entry of the metadata. Any other name is the path of a JSON field.
 const metaPrefix = "meta:"
 
+func isMeta(field string) bool { return strings.HasPrefix(field, metaPrefix) }
+
 // Values holds the values of an object's siblings, parsed so that index terms can be extracted from them.
 type Values []parsedValue
 
@@ -51,12 +53,11 @@ func (values Values) Terms(field string) (terms []Term) {
 }
 
 func (v *parsedValue) appendTerms(terms []Term, field string) []Term {
-	name, isMeta := strings.CutPrefix(field, metaPrefix)
-	if !isMeta {
+	if !isMeta(field) {
 		return appendField(terms, v.json, field)
 	}
 	for _, m := range v.meta {
-		if strings.EqualFold(m.Key, name) { // HTTP does not keep the case of a header's name
+		if strings.EqualFold(m.Key, field[len(metaPrefix):]) { // HTTP does not keep the case of a header's name
 			terms = append(terms, Term{Text: m.Value})
 		}
 	}
@@ -75,14 +76,14 @@ func CheckCount(value []byte, meta []causal.Meta, indexes []string) error {
 	}
 	values := ValuesOf([]causal.Sibling{{Value: value, Meta: meta}})
 	for _, index := range indexes {
-		if err := values.CheckListed(index); err != nil {
-			return err
-		}
-		if !isLong || replica.IsCompound(index) {
-			continue
-		}
-		if n := len(values.Terms(index)); n > PerIndexMax {
-			return errTooManyTerms(n, index)
+		if replica.IsCompound(index) {
+			if _, err := values[0].tuples(index); err != nil {
+				return err
+			}
+		} else if isLong {
+			if n := len(values.Terms(index)); n > PerIndexMax {
+				return errTooManyTerms(n, index)
+			}
 		}
 	}
 	return nil
@@ -90,20 +91,6 @@ func CheckCount(value []byte, meta []causal.Meta, indexes []string) error {
 
 func errTooManyTerms(n int, index string) error {
 	return replica.Invalid("value", "has %d terms for the index %q, and the limit is %d", n, index, PerIndexMax)
-}
-
-// CheckListed returns an error if an index leaves out one of the values, because it has too many terms.
-// Only a compound index does that.
-func (values Values) CheckListed(index string) error {
-	if !replica.IsCompound(index) {
-		return nil
-	}
-	for i := range values {
-		if _, err := values[i].termsByField(index); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // Codes returns the codes under which an index lists the values, sorted and without repeats.
@@ -130,10 +117,15 @@ func (values Values) entries(index string) iter.Seq2[SortCode, Term] {
 			}
 			return
 		}
+		last := strings.Count(index, ",")
 		for i := range values {
-			for leading, t := range values[i].tuples(index) {
-				for _, code := range t.appendCodes(space[:0]) {
-					if !yield(tupleCode(leading, code), t) {
+			tuples, err := values[i].tuples(index)
+			if err != nil && !yield(CodeOfRefused, Term{}) {
+				return
+			}
+			for _, t := range tuples {
+				for _, code := range t[last].appendCodes(space[:0]) {
+					if !yield(tupleCode(t[:last], code), t[last]) {
 						return
 					}
 				}
@@ -143,29 +135,45 @@ func (values Values) entries(index string) iter.Seq2[SortCode, Term] {
 }
 
 // appendField appends the terms that v has at the given path. It searches each element of an array.
-// A dot in the path may also be part of a field's name: a.b matches both {"a":{"b":1}} and
-// {"a.b":1}.
 func appendField(terms []Term, v gjson.Result, path string) []Term {
-	switch {
-	case v.IsArray():
-		for _, element := range v.ForEach {
-			if !element.IsArray() { // skip nested arrays: each level would parse all levels below it again
-				terms = appendField(terms, element, path)
+	var space [1]pathEnd
+	for _, end := range appendEnds(space[:0], v, path) {
+		switch v := end.at; {
+		case v.IsArray():
+			for _, element := range v.ForEach {
+				if !element.IsArray() { // skip nested arrays: each level would parse all levels below it again
+					terms = appendField(terms, element, end.rest)
+				}
 			}
+		case v.Type == gjson.String:
+			terms = append(terms, Term{Text: v.Str})
+		case v.Type == gjson.Number || v.IsBool():
+			terms = append(terms, Term{Text: v.Raw, IsNumber: readsAsNumber(v.Raw)})
 		}
-	case v.IsObject() && path != "":
+	}
+	return terms
+}
+
+// A pathEnd is the value that a path leads to, or an array on the way, with the rest of the path.
+type pathEnd struct {
+	at   gjson.Result
+	rest string
+}
+
+// appendEnds follows a path through objects. A dot in the path may also be part of a field's name:
+// a.b matches both {"a":{"b":1}} and {"a.b":1}.
+func appendEnds(ends []pathEnd, v gjson.Result, path string) []pathEnd {
+	switch {
+	case v.IsArray() || path == "":
+		ends = append(ends, pathEnd{v, path})
+	case v.IsObject():
 		for name, field := range v.ForEach {
 			rest, ok := strings.CutPrefix(path, name.Str)
 			descends := len(rest) > 1 && rest[0] == '.'
 			if ok && (rest == "" || descends) {
-				terms = appendField(terms, field, strings.TrimPrefix(rest, "."))
+				ends = appendEnds(ends, field, strings.TrimPrefix(rest, "."))
 			}
 		}
-	case path != "":
-	case v.Type == gjson.String:
-		terms = append(terms, Term{Text: v.Str})
-	case v.Type == gjson.Number || v.IsBool():
-		terms = append(terms, Term{Text: v.Raw, IsNumber: readsAsNumber(v.Raw)})
 	}
-	return terms
+	return ends
 }

@@ -94,12 +94,6 @@ func (ix *Indexes) diffKey(s *index, k replica.Key, before, after causal.Object,
 
 func (ix *Indexes) diffTerms(s *index, k replica.Key, before, after term.Values, add entryFunc) {
 	had, has := before.Codes(s.name), after.Codes(s.name)
-	mayHaveSkipped := len(has) == 0 || len(after) > 1
-	if mayHaveSkipped && !s.isLocal {
-		if err := after.CheckListed(s.name); err != nil {
-			ix.batch.Report(records.Event{Kind: records.Unlisted, Key: k, Detail: err.Error()})
-		}
-	}
 	for _, code := range had {
 		if _, stays := slices.BinarySearch(has, code); !stays {
 			ix.batch.Delete(ix.entryKey(s, k.Bucket, code.Entry(k.Key)))

@@ -2,6 +2,7 @@ package indexes
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -162,7 +163,7 @@ func (ix *Indexes) Scan(
 	m *replica.Range, scan records.ScanFunc, yield func(name string, s records.StoredObject) bool,
 ) error {
 	names, err := ix.names(m, scan)
-	if err != nil {
+	if err := cmp.Or(err, ix.checkNoneRefused(m, scan)); err != nil {
 		return err
 	}
 	// Caches each key's encoded terms, unless the object has values in separate records.
@@ -193,6 +194,21 @@ func (ix *Indexes) Scan(
 		}
 	}
 	return nil
+}
+
+// checkNoneRefused returns an error if the index of m can't list a value of its bucket.
+func (ix *Indexes) checkNoneRefused(m *replica.Range, scan records.ScanFunc) error {
+	if !replica.IsCompound(m.Index) {
+		return nil
+	}
+	refused := *m
+	refused.Keys = term.EntriesOfRefused()
+	refused.Limit = 1
+	names, err := ix.names(&refused, scan)
+	if len(names) > 0 {
+		return term.ErrRefused(m.Index, names[0])
+	}
+	return err
 }
 
 // prefetchRecords prefetches the records of the entries with the given names.

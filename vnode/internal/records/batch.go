@@ -28,7 +28,7 @@ type Batch struct {
 // Event is something that a component of a vnode reports for the operator. The vnode turns it into a vnode.Notice.
 type Event struct {
 	Kind   EventKind
-	Key    replica.Key // set if Kind is Damaged, Emptied or Unlisted
+	Key    replica.Key // set if Kind is Damaged or Emptied
 	Detail string
 }
 
@@ -48,7 +48,6 @@ const (
 	Unindexed
 	Unsettled
 	Emptied
-	Unlisted
 )
 
 // ReportUnreadable reports that a record other than an object is corrupt or missing.

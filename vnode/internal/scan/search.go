@@ -96,6 +96,9 @@ func (s *search) stepCursors(scan scanFunc, quota int) {
 			continue
 		}
 		s.quota = quota
+		if c.last == "" && replica.IsCompound(s.request.Index) {
+			s.findRefused(scan, c)
+		}
 		switch {
 		case c.isMemberWide:
 			s.readMemberIndex(scan, c)

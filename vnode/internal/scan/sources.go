@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 
+	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/memberindex"
@@ -39,10 +40,14 @@ func (s *search) withScans(engine storage.Reader, use func(scanFunc)) {
 }
 
 // failAll records a failure that is no single partition's.
-func (s *search) failAll(err error) {
+func (s *search) failAll(err error) { s.failEach(Fault{Err: err, IsShared: true}) }
+
+// failEach records f for each of the scanned partitions.
+func (s *search) failEach(f Fault) {
 	for id, p := range s.request.Partitions {
 		if p.IsScanned {
-			s.faults = append(s.faults, Fault{Partition: ring.PartitionID(id), Err: err, IsShared: true})
+			f.Partition = ring.PartitionID(id)
+			s.faults = append(s.faults, f)
 		}
 	}
 }
@@ -101,6 +106,31 @@ func (s *search) readMemberIndex(scan scanFunc, c *cursor) {
 		hasExpired := e.Expiry != 0 && e.Expiry <= r.ExpiredBy && !r.BucketType.IsStrict
 		return s.visit(c, candidate{name: name, partition: e.Partition, record: e.Tombstone, isPassed: hasExpired})
 	})
+	if err != nil {
+		s.failAll(err)
+	}
+}
+
+// findRefused records a fault if a partition of c has a value that the compound index can't list.
+func (s *search) findRefused(scan scanFunc, c *cursor) {
+	r := s.request
+	refused := r.Range
+	refused.Keys = term.EntriesOfRefused()
+	var err error
+	if c.isMemberWide {
+		err = memberindex.Scan(scan, &refused, func(e memberindex.Entry) bool {
+			if r.counts(e) {
+				s.failEach(Fault{Err: term.ErrRefused(r.Index, string(e.Name))})
+			}
+			return !r.counts(e)
+		})
+	} else {
+		head, _ := storage.TermsRange(uint32(c.partition), r.Type, r.Index, r.Bucket)
+		err = scan(append(bytes.Clone(head), refused.Keys.From...), append(bytes.Clone(head), refused.Keys.To...), func(key, _ []byte) bool {
+			s.failEach(Fault{Err: term.ErrRefused(r.Index, string(key[len(head):]))})
+			return false
+		})
+	}
 	if err != nil {
 		s.failAll(err)
 	}
