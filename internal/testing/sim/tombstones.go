@@ -42,12 +42,19 @@ func isGarbage(k replica.Key, o causal.Object) bool {
 	return isIncrement || (!o.Live() && !crdt.HasRemoval(o))
 }
 
+// isRetained reports whether a feed still needs the tombstone o. That is so if the members have deleted an
+// expired value only after outliveRetention.
+func (w *world) isRetained(k replica.Key, o causal.Object) bool {
+	isRecent := func(s causal.Sibling) bool { return s.Tombstone && w.now.Sub(s.Time.Time()) < w.feeds.retention }
+	return w.raft.state.BucketTypes[k.Type].Feed.IsOn() && slices.ContainsFunc(o.Siblings, isRecent)
+}
+
 // tombstoneLeft describes garbage that a member still stores, or returns "".
 func (w *world) tombstoneLeft() string {
 	for _, m := range w.serving() {
 		for p := range w.config.Partitions {
 			for k, o := range m.objects(ring.PartitionID(p)) {
-				if isGarbage(k, o) {
+				if isGarbage(k, o) && !w.isRetained(k, o) {
 					return fmt.Sprintf("%s has not forgotten %q of partition %d, with the context %v", m.name, k, p, o.Context)
 				}
 			}
