@@ -44,6 +44,9 @@ func (x *Executor) sweepIndexes() (replica.WorkAnswer, error) {
 	return replica.WorkAnswer{Done: t.page.IsLast, Bytes: t.page.Bytes}, nil
 }
 
+// HasUnusedIndexEntries reports whether replica.SweepIndexes has work to do in a member's store.
+func HasUnusedIndexEntries(engine storage.Reader) (bool, error) { return memberindex.NeedsSweep(engine) }
+
 // sweepTask is the task that reads a page for sweepIndexes.
 type sweepTask struct {
 	from  memberindex.Sweep

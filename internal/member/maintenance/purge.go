@@ -48,10 +48,20 @@ func (mr *Runner) PreparePurge(ctx context.Context) (upTo time.Time, unreached [
 		return err
 	}
 	sweepSiblings := func(ctx context.Context) error { return mr.sweepSiblings(ctx, now) }
+	// A partial purge is repeated, so it may leave the expired values whose deletion needs an unreached member.
+	ifPossible := func(step func(context.Context) error) func(context.Context) error {
+		return func(ctx context.Context) error {
+			if err := step(ctx); len(unreached) == 0 {
+				return err
+			}
+			return cancellationError(ctx)
+		}
+	}
 	// The first comparison may bring expired values. The second brings the deletions of the steps before it.
 	for _, step := range []func(context.Context) error{
 		mr.checkOwnsAllData, mr.deliverHints, awaitHints, compare,
-		mr.purgeRedis, sweep, sweepSiblings, compare, mr.eraseKeyLogs,
+		ifPossible(mr.purgeRedis), ifPossible(sweep), ifPossible(sweepSiblings), compare,
+		mr.awaitClearedTypes, mr.eraseKeyLogs, mr.sweepIndexes,
 	} {
 		if err := step(ctx); err != nil {
 			return upTo, nil, err

@@ -2,9 +2,12 @@ package lifecycle_test
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/peer"
@@ -12,6 +15,8 @@ import (
 	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
 )
 
 // A hint may have the only copy of a deletion.
@@ -72,4 +77,59 @@ func TestPurgeWaitsForAMoveToTheMember(t *testing.T) {
 		_, _, err := b.Maintenance.PreparePurge(t.Context())
 		return err != nil && strings.Contains(err.Error(), "partition 2 has yet to move")
 	})
+}
+
+// Members remove a deleted type's keys and index entries in the background, and so may do it after the purge.
+func TestPurgeComesAfterTheRemovalOfADeletedType(t *testing.T) {
+	t.Parallel()
+	c := membertest.StartCluster(t, 1)
+	a := c.Members[0]
+	people := replica.NewBucketType("people", 1)
+	people.Indexes = expect.Got(replica.NewIndexes("n"))(t)
+	c.Create(t, people)
+	value := "0"
+	for n := 1; n < 1000; n++ {
+		value += fmt.Sprint(",", n)
+	}
+	for i := range 8 {
+		k := replica.Key{Type: people.Name, Bucket: "b", Key: fmt.Sprint(i)}
+		expect.NoError(t, expect.ErrOf(a.Write(t.Context(), membertest.WriteOf(k, `{"n":[`+value+`]}`))))
+	}
+	countEntries := func() (n int) {
+		entries := storage.MemberIndexRange(people.Name)
+		expect.NoError(t, a.Store.Engine().Scan(entries.Lower, entries.Upper, func(_, _ []byte) bool { n++; return true }))
+		return n
+	}
+	expect.Equal(t, "entries", countEntries(), 8000)
+	membertest.Agree(t, func() error {
+		return a.Apply(t.Context(), state.Command{DeleteBucketType: &state.DeleteBucketType{Name: people.Name}})
+	})
+	wait.Limits{Attempt: wait.Within}.For(t, "a purge", func(ctx context.Context) error {
+		_, _, err := a.Maintenance.PreparePurge(ctx)
+		return err
+	})
+	expect.Equal(t, "entries before the purge", countEntries(), 0)
+}
+
+// With n=2, an expired key can't be deleted while one of its owners is down.
+func TestPartialPurgeLeavesTheExpiredKeysThatItCannotDelete(t *testing.T) {
+	t.Parallel()
+	a, b, down := startThree(t)
+	c := &membertest.Cluster{Members: []*membertest.Member{a, b, down}}
+	c.Create(t, replica.NewBucketType("pair", 2))
+	for p := range a.State().Ring.Partitions() {
+		w := membertest.WriteOf(membertest.KeyIn(a, "pair", ring.PartitionID(p)), "v")
+		w.Expiry = time.Now().Add(-time.Hour).UnixMilli()
+		wait.For(t, "a put", func(ctx context.Context) error { return expect.ErrOf(a.Write(ctx, w)) })
+	}
+	membertest.Stop(t, down)
+	for _, m := range []*membertest.Member{a, b} {
+		wait.Limits{Attempt: wait.Within}.For(t, "a purge without c", func(ctx context.Context) error {
+			_, unreached, err := m.Maintenance.PreparePurge(ctx)
+			if err == nil && !slices.Equal(unreached, []string{"c"}) {
+				return fmt.Errorf("it misses %q", unreached)
+			}
+			return err
+		})
+	}
 }

@@ -76,6 +76,12 @@ func (s Sweep) Read(engine storage.Reader, limit int) (page SweepPage, err error
 	return page, err
 }
 
+// NeedsSweep reports whether an index has retired shares.
+func NeedsSweep(engine storage.Reader) (bool, error) {
+	s, err := beginSweep(engine)
+	return len(s.marks) > 0, err
+}
+
 // beginSweep begins a pass over the first index that has retired shares, if there is one.
 func beginSweep(engine storage.Reader) (Sweep, error) {
 	s := Sweep{retired: make(map[string]bool)}
