@@ -100,4 +100,4 @@ nav:
       - Go packages: docs/packages.md
       - Contributing: CONTRIBUTING.md
       - Benchmark results: bench/RESULTS.md
-      - Fault test results: jepsen/RESULTS.md
+      - Fault tests: jepsen/RESULTS.md
