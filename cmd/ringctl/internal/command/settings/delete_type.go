@@ -20,7 +20,7 @@ func bucketTypeDeleteCommand(ctl *cli.Session) *cobra.Command {
 		Short: "Delete a bucket type with all its keys",
 		Long: `delete deletes a bucket type. If the type has keys, it asks first, or needs --yes.
 Requests for the type fail from then on, and the members remove its keys in the
-background. Only a backup brings them back. Grants that name the type stay.
+background. Only a backup brings them back. Grants that name the type are removed.
 
 The name can be used again once every member has removed its keys. Until then,
 "create" is refused, and names the members that have not.`,
