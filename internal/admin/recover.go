@@ -42,19 +42,21 @@ func (s *Admin) Salvage(r *ringdv1.SalvageRequest, stream ringdv1.Admin_SalvageS
 	scope := reports.SalvageScope{Directory: r.Directory, StrictKeys: r.StrictKeys, InDoubt: r.InDoubt}
 	err = s.backend.Salvage(ctx, scope, func(p reports.SalvageProgress) {
 		last = &ringdv1.SalvageProgress{
-			Member:              p.Name,
-			MemberId:            p.Member.String(),
-			PartitionsTotal:     uint32(p.PartitionsTotal),
-			PartitionsDone:      uint32(p.PartitionsDone),
-			ObjectsRead:         uint64(p.ObjectsRead),
-			BytesRead:           uint64(p.BytesRead),
-			CopiesChanged:       uint64(p.CopiesChanged),
-			ObjectsHinted:       uint64(p.ObjectsHinted),
-			ObjectsLeft:         uint64(p.ObjectsLeft),
-			RecordsDamaged:      uint64(p.RecordsDamaged),
-			StrictKeysMissing:   uint64(p.StrictKeysMissing),
-			StrictKeysWritten:   uint64(p.StrictKeysWritten),
-			StrictKeysDiffering: uint64(p.StrictKeysDiffering),
+			Member:               p.Name,
+			MemberId:             p.Member.String(),
+			PartitionsTotal:      uint32(p.PartitionsTotal),
+			PartitionsDone:       uint32(p.PartitionsDone),
+			ObjectsRead:          uint64(p.ObjectsRead),
+			BytesRead:            uint64(p.BytesRead),
+			CopiesChanged:        uint64(p.CopiesChanged),
+			ObjectsHinted:        uint64(p.ObjectsHinted),
+			ObjectsLeft:          uint64(p.ObjectsLeft),
+			RecordsDamaged:       uint64(p.RecordsDamaged),
+			StrictKeysMissing:    uint64(p.StrictKeysMissing),
+			StrictKeysWritten:    uint64(p.StrictKeysWritten),
+			StrictKeysDiffering:  uint64(p.StrictKeysDiffering),
+			StrictKeysUnfinished: uint64(p.StrictKeysUnfinished),
+			ObjectsInDoubt:       uint64(p.ObjectsInDoubt),
 		}
 		for _, partition := range p.PartitionsLeft {
 			last.PartitionsLeft = append(last.PartitionsLeft, uint32(partition))

@@ -1940,9 +1940,8 @@ type SalvageRequest struct {
 	// keeps its content type, metadata and expiry. This can bring back a key that was deleted since.
 	// Without strict_keys, the member only counts the strict keys that the cluster has no value for.
 	StrictKeys bool `protobuf:"varint,2,opt,name=strict_keys,json=strictKeys,proto3" json:"strict_keys,omitempty"`
-	// in_doubt has the member write the values of other keys that the owners can't tell from deleted ones: the
-	// directory's last writes, once the cluster has removed their stuck tombstones. Without it, they count as objects_left.
-	// With strict_keys, the same holds for the keys of unfinished transactions, of which only a part may come back.
+	// in_doubt has the member write the values that may bring back deleted data, or count an increment twice. Without it, they
+	// count as objects_in_doubt. With strict_keys, the same holds for keys that may be only a part of a transaction.
 	InDoubt       bool `protobuf:"varint,3,opt,name=in_doubt,json=inDoubt,proto3" json:"in_doubt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2014,12 +2013,12 @@ type SalvageProgress struct {
 	// objects_hinted counts objects that are now kept as hints for owners that could not be reached.
 	ObjectsHinted uint64 `protobuf:"varint,8,opt,name=objects_hinted,json=objectsHinted,proto3" json:"objects_hinted,omitempty"`
 	// objects_left counts objects that an owner lacks and that could not be kept for it either. It also counts strict keys
-	// that could not be read from the cluster or written to it. Salvage has to be repeated.
+	// that could not be read from the cluster or written to it. Salvage has to be repeated, except for objects_in_doubt.
 	ObjectsLeft uint64 `protobuf:"varint,9,opt,name=objects_left,json=objectsLeft,proto3" json:"objects_left,omitempty"`
 	// records_damaged counts records that could not be read.
 	RecordsDamaged uint64 `protobuf:"varint,10,opt,name=records_damaged,json=recordsDamaged,proto3" json:"records_damaged,omitempty"`
 	LastError      string `protobuf:"bytes,11,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
-	// partitions_left are the partitions of objects_left.
+	// partitions_left are the partitions of objects_left, except for objects_in_doubt.
 	PartitionsLeft []uint32 `protobuf:"varint,12,rep,packed,name=partitions_left,json=partitionsLeft,proto3" json:"partitions_left,omitempty"`
 	Done           bool     `protobuf:"varint,13,opt,name=done,proto3" json:"done,omitempty"`
 	// strict_keys_missing counts strict keys that have an unexpired value in the directory and no value in the cluster. They
@@ -2030,8 +2029,14 @@ type SalvageProgress struct {
 	// strict_keys_differing counts strict keys that have an unexpired value in the directory and another value in the cluster.
 	// The cluster's value stays.
 	StrictKeysDiffering uint64 `protobuf:"varint,16,opt,name=strict_keys_differing,json=strictKeysDiffering,proto3" json:"strict_keys_differing,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// objects_in_doubt counts those of objects_left that may be wrong to write. Another salvage leaves them too, unless its
+	// request has in_doubt.
+	ObjectsInDoubt uint64 `protobuf:"varint,17,opt,name=objects_in_doubt,json=objectsInDoubt,proto3" json:"objects_in_doubt,omitempty"`
+	// strict_keys_unfinished counts the lost strict keys that were in an unfinished transaction, whether or not they were
+	// written. The events salvage_in_doubt name them.
+	StrictKeysUnfinished uint64 `protobuf:"varint,18,opt,name=strict_keys_unfinished,json=strictKeysUnfinished,proto3" json:"strict_keys_unfinished,omitempty"`
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *SalvageProgress) Reset() {
@@ -2172,6 +2177,20 @@ func (x *SalvageProgress) GetStrictKeysWritten() uint64 {
 func (x *SalvageProgress) GetStrictKeysDiffering() uint64 {
 	if x != nil {
 		return x.StrictKeysDiffering
+	}
+	return 0
+}
+
+func (x *SalvageProgress) GetObjectsInDoubt() uint64 {
+	if x != nil {
+		return x.ObjectsInDoubt
+	}
+	return 0
+}
+
+func (x *SalvageProgress) GetStrictKeysUnfinished() uint64 {
+	if x != nil {
+		return x.StrictKeysUnfinished
 	}
 	return 0
 }
@@ -2856,7 +2875,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\tdirectory\x18\x01 \x01(\tR\tdirectory\x12\x1f\n" +
 	"\vstrict_keys\x18\x02 \x01(\bR\n" +
 	"strictKeys\x12\x19\n" +
-	"\bin_doubt\x18\x03 \x01(\bR\ainDoubt\"\xe6\x04\n" +
+	"\bin_doubt\x18\x03 \x01(\bR\ainDoubt\"\xc6\x05\n" +
 	"\x0fSalvageProgress\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x1b\n" +
 	"\tmember_id\x18\x02 \x01(\tR\bmemberId\x12)\n" +
@@ -2876,7 +2895,9 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x04done\x18\r \x01(\bR\x04done\x12.\n" +
 	"\x13strict_keys_missing\x18\x0e \x01(\x04R\x11strictKeysMissing\x12.\n" +
 	"\x13strict_keys_written\x18\x0f \x01(\x04R\x11strictKeysWritten\x122\n" +
-	"\x15strict_keys_differing\x18\x10 \x01(\x04R\x13strictKeysDiffering2\xf5\x0e\n" +
+	"\x15strict_keys_differing\x18\x10 \x01(\x04R\x13strictKeysDiffering\x12(\n" +
+	"\x10objects_in_doubt\x18\x11 \x01(\x04R\x0eobjectsInDoubt\x124\n" +
+	"\x16strict_keys_unfinished\x18\x12 \x01(\x04R\x14strictKeysUnfinished2\xf5\x0e\n" +
 	"\x05Admin\x12C\n" +
 	"\x06Status\x12\x17.ringd.v1.StatusRequest\x1a\x18.ringd.v1.StatusResponse\"\x06\x82\x90\x1c\x02\x18\x01\x12=\n" +
 	"\x04Ring\x12\x15.ringd.v1.RingRequest\x1a\x16.ringd.v1.RingResponse\"\x06\x82\x90\x1c\x02\x18\x01\x12F\n" +

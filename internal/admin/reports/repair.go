@@ -113,8 +113,8 @@ type SalvageScope struct {
 	Directory string
 	// StrictKeys selects the strict keys that the cluster has no value for.
 	StrictKeys bool
-	// InDoubt selects the member's last writes of other keys, if the owners have given them up.
-	// With StrictKeys, it also selects the strict keys of unfinished transactions.
+	// InDoubt selects the values that may bring back deleted data, or count an increment twice.
+	// With StrictKeys, it also selects the strict keys that may be only a part of a transaction.
 	InDoubt bool
 }
 
@@ -134,15 +134,19 @@ type SalvageProgress struct {
 	// objects that could be neither delivered to an owner nor stored as a hint, and the strict keys
 	// that could not be read or written.
 	ObjectsHinted, ObjectsLeft int
-	RecordsDamaged             int
+	// ObjectsInDoubt counts those of ObjectsLeft that only SalvageScope.InDoubt selects.
+	ObjectsInDoubt int
+	RecordsDamaged int
+	// StrictKeysUnfinished counts the lost strict keys that were in an unfinished transaction.
+	StrictKeysUnfinished int
 	// The next three fields count the strict (linearizable) keys that have an unexpired value in
 	// the salvaged directory:
 	//   - StrictKeysMissing: the cluster has no value, and the key was not restored.
 	//   - StrictKeysWritten: the cluster had no value, and the key was restored.
 	//   - StrictKeysDiffering: the cluster has a different value, and keeps it.
 	StrictKeysMissing, StrictKeysWritten, StrictKeysDiffering int
-	// PartitionsLeft lists the partitions that still have unsalvaged objects, or that could not be read
-	// completely.
+	// PartitionsLeft lists the partitions that still have unsalvaged objects other than those in doubt,
+	// or that could not be read completely.
 	PartitionsLeft []ring.PartitionID
 	// LastError is the most recent error that left an object unmerged or showed a corrupt record, or
 	// nil.

@@ -51,7 +51,7 @@ var (
 	SalvageDiskFault = warning("salvage_disk_fault",
 		"the directory that is being salvaged has a fault, such as a corrupt file").perMinute(6)
 	SalvageInDoubt = warning("salvage_in_doubt",
-		"a lost key was in an unfinished transaction, of which only a part may have taken effect: check the transaction's keys")
+		"a lost key was in an unfinished transaction, of which only a part may have taken effect: check the transaction's keys. A Redis key is named by its hash tag, if it has one")
 	StoreCorrupt    = failure("store_corrupt", "corruption on disk")
 	StoreError      = failure("store_error", "the store reports an error").perMinute(6)
 	StoreFailed     = failure("store_failed", "the store has failed: exiting").final()

@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/feature/redis/store"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
@@ -82,14 +83,14 @@ func (mr *Runner) Salvage(ctx context.Context, scope reports.SalvageScope, repor
 	o.Event = func(e pebblestore.Event) { // The store's own events would raise alarms about this member's disk.
 		event.SalvageDiskFault.Report(mr.log, "directory", scope.Directory, "fault", e.Kind.Name, "detail", e.Detail)
 	}
-	store, err := pebblestore.Open(old.Path(datadir.StoreDir), o)
+	disk, err := pebblestore.Open(old.Path(datadir.StoreDir), o)
 	if err != nil {
 		return replica.Errorf(replica.KindPrecondition, "the store in the data directory %s can't be read: %v",
 			scope.Directory, err)
 	}
-	defer store.Close()
+	defer disk.Close()
 	event.SalvageBegun.Report(mr.log, "directory", scope.Directory, "member", old.Name(), "id", old.ID())
-	s := &salvageJob{runner: mr, old: old, store: store, report: report, scope: scope}
+	s := &salvageJob{runner: mr, old: old, store: disk, report: report, scope: scope}
 	s.unfinished = make(map[replica.Key]bool)
 	s.mu.named = make(map[replica.Key]bool)
 	s.salt = causal.Actor(rand.Uint64() << 8)
@@ -97,7 +98,7 @@ func (mr *Runner) Salvage(ctx context.Context, scope reports.SalvageScope, repor
 		p.Member = old.ID()
 		p.Name = old.Name()
 		p.PartitionsTotal = len(partitions)
-		if len(store.Damaged()) > 0 {
+		if len(disk.Damaged()) > 0 {
 			p.RecordsDamaged++
 			p.LastError = errors.New("the store has lost an unknown number of writes with a corrupt or missing file")
 		}
@@ -120,12 +121,19 @@ func (s *salvageJob) count(f func(*reports.SalvageProgress)) {
 	s.report(s.mu.progress)
 }
 
+// An inDoubtError says why an object is written only on request. Without that request, another salvage leaves it too.
+type inDoubtError string
+
+func (e inDoubtError) Error() string { return string(e) }
+
 // reportLeft reports that objects of p could not be salvaged, and why.
 func (s *salvageJob) reportLeft(p ring.PartitionID, objects int, err error) {
 	s.count(func(sum *reports.SalvageProgress) {
 		sum.ObjectsLeft += objects
 		sum.LastError = err
-		if !slices.Contains(sum.PartitionsLeft, p) {
+		if _, isInDoubt := errors.AsType[inDoubtError](err); isInDoubt {
+			sum.ObjectsInDoubt += objects
+		} else if !slices.Contains(sum.PartitionsLeft, p) {
 			sum.PartitionsLeft = append(slices.Clone(sum.PartitionsLeft), p)
 		}
 	})
@@ -221,7 +229,7 @@ func (s *salvageJob) page(ctx context.Context, p ring.PartitionID, items []repli
 		}
 		if err := salvage(ctx, v); err != nil {
 			s.reportLeft(p, 1,
-				fmt.Errorf("partition %d: the strict key %q in bucket %q: %w", p, v.key.Key, v.key.Bucket, err))
+				fmt.Errorf("partition %d: the strict key %q in bucket %q: %w", p, store.NameOf(v.key), v.key.Bucket, err))
 		}
 	})
 	for n, of := range byN {

@@ -2,7 +2,6 @@ package maintenance
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/ringd/ringd/replica"
@@ -10,7 +9,7 @@ import (
 	"github.com/ringd/ringd/replica/crdt"
 )
 
-var errClearedCount = errors.New(
+const errClearedCount = inDoubtError(
 	"its lost increments can't be told from those that were cleared or have expired since: --in-doubt writes the whole old count")
 
 // checkNotCleared returns an error if merging o, the object of k, may bring back the cleared count of a counter.

@@ -15,6 +15,9 @@ import (
 // such a value for deleted, even if they have never had it. To merge it would remove the value that
 // it has replaced, and leave the key without any. So it is *in doubt*, like a missing strict key.
 
+const errGivenUp = inDoubtError(
+	"was lost or deleted since, and the owners can't tell which: --in-doubt writes such values, except for exactly-once increments")
+
 // salvageHeads is how many keys are looked up at an owner at a time.
 const salvageHeads = 256
 
@@ -55,9 +58,7 @@ func (s *salvageJob) withoutDoubts(ctx context.Context, p ring.PartitionID, item
 				item.Object = causal.AppendObject(nil, s.writtenAnew(o, isInDoubt))
 				sound = append(sound, item)
 			default:
-				s.reportLeft(p, 1, fmt.Errorf(
-					"partition %d: the value of %q in bucket %q was lost or deleted since, and the owners can't tell which: --in-doubt writes such values, except for exactly-once increments",
-					p, item.Key.Key, item.Key.Bucket))
+				s.reportLeft(p, 1, fmt.Errorf("partition %d: the value of %q in bucket %q %w", p, item.Key.Key, item.Key.Bucket, errGivenUp))
 			}
 		}
 	}

@@ -22,7 +22,7 @@ import (
 // lost, and otherwise removes that record. Either value of a lost key may thus contradict the keys
 // that have survived. So the key is *in doubt*: a salvage names it, and writes it only on request.
 
-var errUnfinished = errors.New(
+const errUnfinished = inDoubtError(
 	"it may belong to an unfinished transaction: with --in-doubt it is written, although the transaction may then be incomplete")
 
 // readLedgers enters in s.unfinished the keys that have a lock or a commit record, and the keys that
@@ -143,8 +143,7 @@ func (s *salvageJob) hasOldCommit(k replica.Key, in txn.Intent[struct{}]) (bool,
 	return commit != nil && commit.TicketOf(k) == in.Ticket, nil
 }
 
-// reportInDoubt reports the lost key k once, if it was in an unfinished transaction. The key counts as
-// damaged, because another salvage would do no better.
+// reportInDoubt reports the lost key k once, if it was in an unfinished transaction.
 func (s *salvageJob) reportInDoubt(k replica.Key) {
 	if !s.unfinished[k] {
 		return
@@ -156,10 +155,6 @@ func (s *salvageJob) reportInDoubt(k replica.Key) {
 	if wasNamed {
 		return
 	}
-	event.SalvageInDoubt.Report(s.runner.log, "bucket_type", k.Type, "bucket", k.Bucket, "key", k.Key)
-	s.count(func(sum *reports.SalvageProgress) {
-		sum.RecordsDamaged++
-		sum.LastError = fmt.Errorf("the key %q in bucket %q was in an unfinished transaction, of which only a part may "+
-			"have taken effect: check the keys that the events salvage_in_doubt name", k.Key, k.Bucket)
-	})
+	event.SalvageInDoubt.Report(s.runner.log, "bucket_type", k.Type, "bucket", k.Bucket, "key", store.NameOf(k))
+	s.count(func(sum *reports.SalvageProgress) { sum.StrictKeysUnfinished++ })
 }

@@ -75,7 +75,7 @@ func SetAside(dataDir, name string, log *slog.Logger) error {
 // different value in the cluster: after a loss of data, the directory may have the newer value.
 func DeleteIfSalvaged(dataDir, directory string, p reports.SalvageProgress) error {
 	unrecovered := len(p.PartitionsLeft) + p.ObjectsLeft + p.RecordsDamaged + p.StrictKeysMissing +
-		p.StrictKeysDiffering
+		p.StrictKeysDiffering + p.StrictKeysUnfinished
 	if p.PartitionsDone < p.PartitionsTotal || p.LastError != nil || unrecovered > 0 {
 		return nil
 	}

@@ -89,6 +89,8 @@ func TestSalvageRedisKeys(t *testing.T) {
 	committed := map[replica.Key][]byte{primary: withCommit(t, disk[primary], finished), finished: disk[finished]}
 	lastError = salvage(committed, strictKeys, counts{Left: 2})
 	expect.Equal(t, "the error names the flag", strings.Contains(lastError, "--in-doubt"), true)
+	isNamed := strings.Contains(lastError, `key "primary"`) || strings.Contains(lastError, `key "finished"`)
+	expect.Equal(t, "the error has the name of a Redis key: "+lastError, isNamed, true)
 	expect.Equal(t, "keys of the transaction", execute("exists primary finished"), ":0")
 	salvage(committed, reports.SalvageScope{StrictKeys: true, InDoubt: true}, counts{Written: 2})
 	expect.Equal(t, "keys of the transaction with the flag", execute("exists primary finished"), ":2")

@@ -90,7 +90,7 @@ func TestSalvageStrictKeys(t *testing.T) {
 		}
 		expect.NoError(t, store.Close())
 	}
-	type counts struct{ Missing, Written, Differing, Left, Damaged uint64 }
+	type counts struct{ Missing, Written, Differing, Left, InDoubt, Unfinished, Damaged uint64 }
 	admin := ringdv1.NewAdminClient(membertest.Dial(t, a, ""))
 	runWith := func(t *testing.T, request *ringdv1.SalvageRequest, want counts) {
 		t.Helper()
@@ -102,7 +102,10 @@ func TestSalvageStrictKeys(t *testing.T) {
 			p, err = stream.Recv()
 			expect.NoError(t, err)
 		}
-		got := counts{p.StrictKeysMissing, p.StrictKeysWritten, p.StrictKeysDiffering, p.ObjectsLeft, p.RecordsDamaged}
+		got := counts{
+			p.StrictKeysMissing, p.StrictKeysWritten, p.StrictKeysDiffering,
+			p.ObjectsLeft - p.ObjectsInDoubt, p.ObjectsInDoubt, p.StrictKeysUnfinished, p.RecordsDamaged,
+		}
 		expect.Equal(t, "counts; last error: "+p.LastError, got, want)
 		expect.Equal(t, "copies changed or hinted", p.CopiesChanged+p.ObjectsHinted, 0)
 		expect.Equal(t, "an error and its partition are reported", p.LastError != "" && len(p.PartitionsLeft) == 1, want.Left > 0)
@@ -177,12 +180,12 @@ func TestSalvageStrictKeys(t *testing.T) {
 			undecided: locked(before, after, newKey()), kept: locked(before, after, newKey()),
 			finished: register(after), lockedPrimary: locked(before, after, lockedPrimary), unrelated: oldValue,
 		})
-		run(t, false, counts{Missing: 8, Damaged: 8})
-		run(t, true, counts{Written: 1, Left: 7, Damaged: 8})
+		run(t, false, counts{Missing: 8, Unfinished: 8})
+		run(t, true, counts{Written: 1, InDoubt: 7, Unfinished: 8})
 		for _, k := range []replica.Key{primary, changed, created, deleted, late, undecided, finished, lockedPrimary} {
 			expect.Equal(t, k.Key+" is found", kv.Read(k.Key).Found, false)
 		}
-		runInDoubt(t, counts{Written: 7, Damaged: 8})
+		runInDoubt(t, counts{Written: 7, Unfinished: 8})
 		for k, want := range map[replica.Key]string{
 			primary: "new", changed: "new", created: "new", deleted: "", late: "old", undecided: "old", kept: "old",
 			finished: "new", lockedPrimary: "old", unrelated: "old",
@@ -202,10 +205,10 @@ func TestSalvageStrictKeys(t *testing.T) {
 			stored: after, changed: oldValue, deleted: oldValue, rewritten: registerAt(ballot+2, causal.Sibling{Value: []byte("later")}),
 			undecided: oldValue, kept: oldValue,
 		}, decided, pending)
-		run(t, false, counts{Missing: 5, Damaged: 1})
-		run(t, true, counts{Written: 4, Left: 1, Damaged: 1})
+		run(t, false, counts{Missing: 5, Unfinished: 1})
+		run(t, true, counts{Written: 4, InDoubt: 1, Unfinished: 1})
 		expect.Equal(t, "the undecided key is found", kv.Read(undecided.Key).Found, false)
-		runInDoubt(t, counts{Written: 1, Damaged: 1})
+		runInDoubt(t, counts{Written: 1, Unfinished: 1})
 		for k, want := range map[replica.Key]string{
 			stored: "new", changed: "new", created: "new", deleted: "", rewritten: "later", undecided: "old", kept: "old",
 		} {
@@ -213,12 +216,12 @@ func TestSalvageStrictKeys(t *testing.T) {
 		}
 
 		fill(t, map[replica.Key][]byte{newKey(): oldValue}, []byte("corrupt"))
-		run(t, true, counts{Left: 1, Damaged: 1})
+		run(t, true, counts{InDoubt: 1, Damaged: 1})
 		runInDoubt(t, counts{Written: 1, Damaged: 1})
 
 		// An owner that has survived has missed the decided write.
 		fill(t, nil, jointRecord(0, false, map[replica.Key][]byte{newKey(): after, kept: after}))
-		run(t, true, counts{Differing: 1, Left: 1, Damaged: 1})
+		run(t, true, counts{Differing: 1, InDoubt: 1, Unfinished: 1})
 	})
 	// The value from before the transaction must not come back, because no later salvage would replace it.
 	t.Run("a commit record that only a later salvage can read", func(t *testing.T) {
@@ -237,11 +240,11 @@ func TestSalvageStrictKeys(t *testing.T) {
 		unreadable = binary.BigEndian.AppendUint32(unreadable, crc32.Checksum(unreadable, crc32.MakeTable(crc32.Castagnoli)))
 
 		fill(t, map[replica.Key][]byte{primary: unreadable, k: locked})
-		runInDoubt(t, counts{Left: 2, Damaged: 2})
+		runInDoubt(t, counts{Left: 2, Unfinished: 1, Damaged: 1})
 		expect.Equal(t, "the locked key is found", kv.Read(k.Key).Found, false)
 
 		fill(t, map[replica.Key][]byte{primary: decided, k: locked})
-		runInDoubt(t, counts{Written: 2, Damaged: 2})
+		runInDoubt(t, counts{Written: 2, Unfinished: 2})
 		expect.Equal(t, "value", kv.Value(k.Key), "new")
 	})
 	t.Run("a client writes between the read and the write", func(t *testing.T) {

@@ -10,6 +10,26 @@ import (
 	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
+// Repeating a salvage does nothing for values in doubt, and they are not damaged.
+func TestSalvageTellsDoubtsFromFailures(t *testing.T) {
+	s := start(t)
+	for want, p := range map[string]*ringdv1.SalvageProgress{
+		"2 objects are in doubt, and were not written, the last: why; to write the objects in doubt, salvage again with --in-doubt\n": {
+			ObjectsLeft: 2, ObjectsInDoubt: 2, LastError: "why",
+		},
+		"1 objects are left in 1 partitions, the last: why; to write the objects in doubt, salvage again with --in-doubt; salvaging again": {
+			ObjectsLeft: 3, ObjectsInDoubt: 2, PartitionsLeft: []uint32{4}, LastError: "why",
+		},
+		"ringctl: 2 lost keys were in unfinished transactions, which may have taken effect only in part; check the keys": {
+			StrictKeysUnfinished: 2,
+		},
+	} {
+		p.Done = true
+		s.cluster.SetRecoveries(fakecluster.Recoveries{Salvage: []*ringdv1.SalvageProgress{p}})
+		s.fails(exit.Failed, want, "salvage", "/old")
+	}
+}
+
 func TestSalvageStrictKeys(t *testing.T) {
 	s := start(t)
 	set := func(p *ringdv1.SalvageProgress) {

@@ -6,9 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/feature/redis/keyset"
 	"github.com/ringd/ringd/internal/feature/redis/paged"
+	"github.com/ringd/ringd/internal/format/redisdb"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/replica/txn"
@@ -32,6 +34,19 @@ type SalvageCounts struct {
 	// MayBeLost is set if the cluster lacks a key, or if the keyset has none, as when a transaction has
 	// deleted the only key, or is about to create it.
 	MayBeLost bool
+}
+
+// NameOf returns the name by which a user knows k. For a keyset, that is the hash tag of its keys, which is
+// the whole name of a key without braces, or "*" if the keyset holds a whole database.
+func NameOf(k replica.Key) string {
+	tag, hasTag := redisdb.TagIn(k.Key)
+	switch {
+	case k.Type != state.RedisType || !hasTag:
+		return k.Key
+	case keyset.At(k).DB >= redisdb.FirstWithOneTag:
+		return "*"
+	}
+	return tag
 }
 
 // LedgerIn returns the locks and commit records in the stored value of a keyset.

@@ -33,14 +33,13 @@ expired. The value gets a new version, and keeps its content type, metadata and
 expiry. This can bring back a key that was deleted since, such as a released lock.
 A strict key that has a value in the cluster is never changed.
 
-Once the cluster has removed stuck tombstones of DIR's member, it can't tell that
-member's last writes from deleted ones. They are then left too, unless --in-doubt
-is given. So are strict keys that were in an unfinished transaction, of which only
-a part may come back.
+Values in doubt are left too, unless --in-doubt is given. These are values that may
+bring back deleted or cleared data, increments that a restore may have counted
+already, and strict keys that may be only a part of a transaction.
 
 The exit code is 1 if records are corrupt or could not be delivered. Run the command
-again to deliver the rest. It is also 1 if strict keys without a value in the cluster
-were left alone. Without these flags, salvaging twice does no harm.`,
+again to deliver the rest. It is also 1 if values in doubt, or strict keys without a
+value in the cluster, were left alone. Without these flags, salvaging twice does no harm.`,
 		Example: `  ringctl --addr node4:7600 salvage /mnt/node2/ringd`,
 		Args:    cobra.ExactArgs(1),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
@@ -58,7 +57,7 @@ were left alone. Without these flags, salvaging twice does no harm.`,
 	cmd.Flags().BoolVar(&request.StrictKeys, "strict-keys", false,
 		"write strict keys that have no value in the cluster; this can bring back keys that were deleted since")
 	cmd.Flags().BoolVar(&request.InDoubt, "in-doubt", false,
-		"write the values that are in doubt too; this can bring back deleted keys, or a part of a transaction")
+		"write the values that are in doubt too; this can bring back deleted data, count twice, or write a part of a transaction")
 	return cmd
 }
 
@@ -125,12 +124,12 @@ func runSalvage(ctx context.Context, ctl *cli.Session, request *ringdv1.SalvageR
 	if err != nil {
 		return err
 	}
-	return salvageFailure(p)
+	return salvageFailure(request, p)
 }
 
 // salvageFailure returns an error that lists the data that a salvage did not recover, or nil if it
 // recovered everything.
-func salvageFailure(p *ringdv1.SalvageProgress) error {
+func salvageFailure(request *ringdv1.SalvageRequest, p *ringdv1.SalvageProgress) error {
 	var problems, hints []string
 	if n := p.GetStrictKeysMissing(); n > 0 {
 		problems = append(problems,
@@ -138,17 +137,28 @@ func salvageFailure(p *ringdv1.SalvageProgress) error {
 		hints = append(hints,
 			"to write the strict keys, salvage again with --strict-keys, which also brings back those that were deleted since")
 	}
-	switch {
-	case p.GetObjectsLeft() > 0 || len(p.GetPartitionsLeft()) > 0:
-		problems = append(problems, fmt.Sprintf("%d objects are left, and %d records are damaged; the last: %s",
-			p.GetObjectsLeft(), p.GetRecordsDamaged(), p.GetLastError()))
+	if n := p.GetStrictKeysUnfinished(); n > 0 {
+		problems = append(problems, fmt.Sprintf("%d lost keys were in unfinished transactions, which may have taken effect only in part", n))
+		hints = append(hints, `check the keys that "ringctl events --kind salvage_in_doubt" names`)
+	}
+	if n := p.GetObjectsInDoubt(); n > 0 {
+		problems = append(problems, fmt.Sprintf("%d objects are in doubt, and were not written", n))
+		if !request.GetInDoubt() {
+			hints = append(hints, "to write the objects in doubt, salvage again with --in-doubt")
+		}
+	}
+	if n := p.GetObjectsLeft() - p.GetObjectsInDoubt(); n > 0 || len(p.GetPartitionsLeft()) > 0 {
+		problems = append(problems, fmt.Sprintf("%d objects are left in %d partitions", n, len(p.GetPartitionsLeft())))
 		hints = append(hints, "salvaging again does what is left")
-	case p.GetRecordsDamaged() > 0:
-		problems = append(problems,
-			fmt.Sprintf("%d records are damaged, the last: %s", p.GetRecordsDamaged(), p.GetLastError()))
+	}
+	if n := p.GetRecordsDamaged(); n > 0 {
+		problems = append(problems, fmt.Sprintf("%d records are damaged", n))
 		if len(hints) == 0 {
 			hints = append(hints, "what can be read of it was brought in")
 		}
+	}
+	if p.GetObjectsLeft()+p.GetRecordsDamaged() > 0 || len(p.GetPartitionsLeft()) > 0 {
+		problems[len(problems)-1] += ", the last: " + p.GetLastError()
 	}
 	if len(problems) == 0 {
 		return nil
