@@ -13,11 +13,12 @@ import (
 // Repeating a salvage does nothing for values in doubt, and they are not damaged.
 func TestSalvageTellsDoubtsFromFailures(t *testing.T) {
 	s := start(t)
+	const onRequest = "--in-doubt writes them all, which can bring back deleted data, count twice, or write a part of a transaction"
 	for want, p := range map[string]*ringdv1.SalvageProgress{
-		"2 objects are in doubt, and were not written, the last: why; to write the objects in doubt, salvage again with --in-doubt\n": {
+		"2 objects are in doubt, and were not written, the last: why; " + onRequest + "\n": {
 			ObjectsLeft: 2, ObjectsInDoubt: 2, LastError: "why",
 		},
-		"1 objects are left in 1 partitions, the last: why; to write the objects in doubt, salvage again with --in-doubt; salvaging again": {
+		"1 objects are left in 1 partitions, the last: why; " + onRequest + "; salvaging again": {
 			ObjectsLeft: 3, ObjectsInDoubt: 2, PartitionsLeft: []uint32{4}, LastError: "why",
 		},
 		"ringctl: 2 lost keys were in unfinished transactions, which may have taken effect only in part; check the keys": {

@@ -144,7 +144,7 @@ func salvageFailure(request *ringdv1.SalvageRequest, p *ringdv1.SalvageProgress)
 	if n := p.GetObjectsInDoubt(); n > 0 {
 		problems = append(problems, fmt.Sprintf("%d objects are in doubt, and were not written", n))
 		if !request.GetInDoubt() {
-			hints = append(hints, "to write the objects in doubt, salvage again with --in-doubt")
+			hints = append(hints, "--in-doubt writes them all, which can bring back deleted data, count twice, or write a part of a transaction")
 		}
 	}
 	if n := p.GetObjectsLeft() - p.GetObjectsInDoubt(); n > 0 || len(p.GetPartitionsLeft()) > 0 {
