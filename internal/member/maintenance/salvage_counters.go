@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/ringd/ringd/replica"
@@ -9,46 +10,75 @@ import (
 	"github.com/ringd/ringd/replica/crdt"
 )
 
-const errClearedCount = inDoubtError(
-	"its lost increments can't be told from those that were cleared or have expired since: --in-doubt writes the whole old count")
+// A write to a counter or a HyperLogLog stores the whole state, and a restore stores a counter's whole
+// total. So a lost write may hold more than its own change, or be part of the cluster's value already.
 
-// checkNotCleared returns an error if merging o, the object of k, may bring back the cleared count of a counter.
-//
-// Each increment stores the counter's whole sum, and only the tombstone of a clear says what was removed.
-// So a lost increment is in doubt if it has a tally that the owners have seen, but no longer have.
-func (s *salvageJob) checkNotCleared(ctx context.Context, k replica.Key, o causal.Object, seen causal.Vector) error {
-	if !s.isCounterSum(k) {
+const (
+	errClearedCount = inDoubtError(
+		"its lost increments can't be told from those that were cleared or have expired since: --in-doubt writes the whole old count")
+	errRestoredCount = inDoubtError(
+		"a restore or an import has set it since, and may have counted its lost increments: --in-doubt adds them anyway")
+)
+
+// checkLostWrites returns an error if merging o, the object of k, may give a counter or a HyperLogLog a
+// wrong value. seen is the owners' seen vector, and isLost reports whether no owner has had a sibling.
+func (s *salvageJob) checkLostWrites(
+	ctx context.Context, k replica.Key, o causal.Object, seen causal.Vector, isLost func(causal.Sibling) bool,
+) error {
+	data := s.runner.node.State().BucketTypes[k.Type].Data
+	if data.Kind == crdt.None {
 		return nil
 	}
-	lost := slices.DeleteFunc(slices.Clone(o.Siblings), func(v causal.Sibling) bool { return seen.Covers(v.Dot) })
-	old, err := crdt.SumOf(lost)
-	if err != nil {
-		return err
-	}
-	wereSeen := slices.DeleteFunc(old, func(t crdt.Tally) bool {
-		return t.RemovedAt == t.At || !seen.Covers(causal.Dot{Actor: t.Actor, Counter: t.From})
-	})
-	if len(wereSeen) == 0 {
+	object, name, cutErr := crdt.CutObject(k.Key)
+	part, parseErr := crdt.ParsePart(name)
+	kind := part.Kind(data.Kind)
+	isChecked := cutErr == nil && parseErr == nil && kind == crdt.Counter
+	if !isChecked || !slices.ContainsFunc(o.Siblings, isLost) {
 		return nil
 	}
-	found, err := s.runner.coord.Get(ctx, replica.Get{Key: k, Options: replica.Options{R: replica.Quorum}})
-	if err != nil {
-		return err
+	lost := o.Without(func(v causal.Sibling) bool { return !isLost(v) })
+	if err := s.checkCounter(ctx, k, object, part, lost.Siblings, seen); err != nil {
+		return fmt.Errorf("the counter %q in bucket %q: %w", object, k.Bucket, err)
 	}
-	present, err := crdt.SumOf(found.Object.Siblings)
-	if err == nil && len(present.Join(wereSeen)) > len(present) {
-		return errClearedCount
-	}
-	return err
+	return nil
 }
 
-// isCounterSum reports whether k has the ordinary increments of a counter, which may be inside a map.
-func (s *salvageJob) isCounterSum(k replica.Key) bool {
-	kind := s.runner.node.State().BucketTypes[k.Type].Data.Kind
-	if kind != crdt.Counter && kind != crdt.Map {
-		return false
+// checkCounter checks the lost siblings of k, which is the given part of a counter or of a map.
+func (s *salvageJob) checkCounter(
+	ctx context.Context, k replica.Key, object string, part crdt.Part, lost []causal.Sibling, seen causal.Vector,
+) error {
+	sumKey := k // has the ordinary increments, and the total of a restore
+	sumKey.Key = crdt.Part{Fields: part.Fields}.Name(object)
+	found, err := s.presentObject(ctx, sumKey)
+	if err != nil {
+		return err
 	}
-	_, name, cutErr := crdt.CutObject(k.Key)
-	part, parseErr := crdt.ParsePart(name)
-	return cutErr == nil && parseErr == nil && part.Member == nil && part.Kind(kind) == crdt.Counter
+	present, err := crdt.SumOf(found.Siblings)
+	if err != nil {
+		return err
+	}
+	oldSiblings := lost
+	if k != sumKey {
+		stored, err := s.oldObject(sumKey)
+		if err != nil {
+			return err
+		}
+		oldSiblings = stored.Siblings
+	}
+	old, err := crdt.SumOf(oldSiblings)
+	switch {
+	case err != nil:
+		return err
+	case present.WasRestoredAfter(old):
+		return errRestoredCount
+	case k == sumKey && present.MayHaveCleared(old, seen):
+		return errClearedCount
+	}
+	return nil
+}
+
+// presentObject reads k from a majority of its owners.
+func (s *salvageJob) presentObject(ctx context.Context, k replica.Key) (causal.Object, error) {
+	found, err := s.runner.coord.Get(ctx, replica.Get{Key: k, Options: replica.Options{R: replica.Quorum}})
+	return found.Object, err
 }

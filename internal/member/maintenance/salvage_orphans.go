@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
@@ -32,24 +33,18 @@ func (s *salvageJob) withoutDoubts(ctx context.Context, p ring.PartitionID, item
 	classes := replica.ClassesOf(s.runner.node.State().Ring)
 	var sound []replica.Item
 	for chunk := range slices.Chunk(items, salvageHeads) {
-		var known []causal.Vector
+		known := sync.OnceValue(func() []causal.Vector { return s.contextsAt(ctx, p, owners, chunk) })
 		for i, item := range chunk {
 			o, _ := causal.DecodeObject(item.Object) // the caller has decoded it before
+			isLost := func(v causal.Sibling) bool { return !seen.Covers(v.Dot) && !known()[i].Covers(v.Dot) }
 			if !s.scope.InDoubt {
-				if err := s.checkNotCleared(ctx, item.Key, o, seen); err != nil {
-					name, _, _ := crdt.CutObject(item.Key.Key)
-					s.reportLeft(p, 1, fmt.Errorf("partition %d: the counter %q in bucket %q: %w", p, name, item.Key.Bucket, err))
+				if err := s.checkLostWrites(ctx, item.Key, o, seen, isLost); err != nil {
+					s.reportLeft(p, 1, fmt.Errorf("partition %d: %w", p, err))
 					continue
 				}
 			}
 			isInDoubt := func(v causal.Sibling) bool {
-				if v.Tombstone || !classes.IsMarked(seen, v.Dot) {
-					return false
-				}
-				if known == nil {
-					known = s.contextsAt(ctx, p, owners, chunk)
-				}
-				return !known[i].Covers(v.Dot)
+				return !v.Tombstone && classes.IsMarked(seen, v.Dot) && !known()[i].Covers(v.Dot)
 			}
 			switch {
 			case !slices.ContainsFunc(o.Siblings, isInDoubt):
