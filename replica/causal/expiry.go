@@ -117,6 +117,18 @@ func (o Object) Since() []Meta {
 	return []Meta{{Key: sinceKey, Value: strconv.FormatInt(first.since(), 36)}}
 }
 
+// Began returns the time of the earliest write that contributed to the value of o, in Unix milliseconds.
+// It is math.MaxInt64 if o has no value.
+func (o Object) Began() int64 {
+	began := int64(math.MaxInt64)
+	for i := range o.Siblings {
+		if s := &o.Siblings[i]; !s.Tombstone {
+			began = min(began, s.since())
+		}
+	}
+	return began
+}
+
 // since returns the time, in Unix milliseconds, of the earliest write that contributed to the value
 // of s, such as a counter's first increment. If s records none, it returns the time of s itself.
 func (s *Sibling) since() int64 {

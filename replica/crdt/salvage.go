@@ -31,3 +31,28 @@ func (s Sum) MayHaveCleared(lost Sum, seen causal.Vector) bool {
 		return !isPresent && t.RemovedAt != t.At && seen.Covers(causal.Dot{Actor: t.Actor, Counter: t.From})
 	})
 }
+
+// MayHaveClearedFolded is like [Sum.MayHaveCleared] for the siblings of a [Folded] sum. A share does not
+// name its first dot, so it counts as seen if the owners have seen any write of its actor.
+func MayHaveClearedFolded(present, lost []causal.Sibling, seen causal.Vector) (bool, error) {
+	held, err := sharesOf(present)
+	if err != nil {
+		return false, err
+	}
+	shares, err := sharesOf(lost)
+	return slices.ContainsFunc(shares, func(s actorShare) bool {
+		i, isPresent := held.find(s.actor)
+		isContinued := isPresent && held[i].from <= s.from
+		return !isContinued && s.added != s.removed && (s.actor == anyActor || seen.Get(s.actor) > 0)
+	}), err
+}
+
+// MayHaveClearedSketch reports whether lost, a HyperLogLog, has copied elements that the owners may have
+// had, and have removed since. They have removed none if their own sketch began no later than lost.
+func MayHaveClearedSketch(present, lost causal.Object, seen causal.Vector) bool {
+	// A sketch has metadata only if it was computed from an earlier one: see causal.Object.Since.
+	hasCopied := slices.ContainsFunc(lost.Siblings, func(s causal.Sibling) bool { return !s.Tombstone && len(s.Meta) > 0 })
+	// A context names only the last write of each actor, so the owners may have seen an earlier one.
+	mayBeSeen := slices.ContainsFunc(lost.Context, func(e causal.Entry) bool { return seen.Get(e.Actor) > 0 })
+	return hasCopied && mayBeSeen && present.Began() > lost.Began()
+}

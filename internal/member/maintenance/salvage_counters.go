@@ -18,6 +18,8 @@ const (
 		"its lost increments can't be told from those that were cleared or have expired since: --in-doubt writes the whole old count")
 	errRestoredCount = inDoubtError(
 		"a restore or an import has set it since, and may have counted its lost increments: --in-doubt adds them anyway")
+	errClearedSketch = inDoubtError(
+		"its lost elements can't be told from those that were cleared or have expired since: --in-doubt writes all old elements")
 )
 
 // checkLostWrites returns an error if merging o, the object of k, may give a counter or a HyperLogLog a
@@ -32,13 +34,21 @@ func (s *salvageJob) checkLostWrites(
 	object, name, cutErr := crdt.CutObject(k.Key)
 	part, parseErr := crdt.ParsePart(name)
 	kind := part.Kind(data.Kind)
-	isChecked := cutErr == nil && parseErr == nil && kind == crdt.Counter
+	isChecked := cutErr == nil && parseErr == nil && (kind == crdt.Counter || kind == crdt.HyperLogLog)
 	if !isChecked || !slices.ContainsFunc(o.Siblings, isLost) {
 		return nil
 	}
 	lost := o.Without(func(v causal.Sibling) bool { return !isLost(v) })
-	if err := s.checkCounter(ctx, k, object, part, lost.Siblings, seen); err != nil {
-		return fmt.Errorf("the counter %q in bucket %q: %w", object, k.Bucket, err)
+	what := "counter"
+	var err error
+	if kind == crdt.HyperLogLog {
+		what = "HyperLogLog"
+		err = s.checkSketch(ctx, k, lost, seen)
+	} else {
+		err = s.checkCounter(ctx, k, object, part, lost.Siblings, seen)
+	}
+	if err != nil {
+		return fmt.Errorf("the %s %q in bucket %q: %w", what, object, k.Bucket, err)
 	}
 	return nil
 }
@@ -73,8 +83,36 @@ func (s *salvageJob) checkCounter(
 		return errRestoredCount
 	case k == sumKey && present.MayHaveCleared(old, seen):
 		return errClearedCount
+	case k.Key == crdt.Folded().Name(object):
+		return s.checkFolded(ctx, k, lost, seen)
 	}
 	return nil
+}
+
+// checkFolded checks the lost siblings of k, the folded sum of a counter's exactly-once increments.
+func (s *salvageJob) checkFolded(ctx context.Context, k replica.Key, lost []causal.Sibling, seen causal.Vector) error {
+	present, err := s.presentObject(ctx, k)
+	if err != nil {
+		return err
+	}
+	isInDoubt, err := crdt.MayHaveClearedFolded(present.Siblings, lost, seen)
+	if isInDoubt {
+		return errClearedCount
+	}
+	return err
+}
+
+// checkSketch checks lost, the object of the HyperLogLog k without the siblings that the owners have had.
+func (s *salvageJob) checkSketch(ctx context.Context, k replica.Key, lost causal.Object, seen causal.Vector) error {
+	expiredBy, _ := s.runner.newInput().ExpiredBy()
+	if !lost.LiveAt(expiredBy.UnixMilli()) {
+		return nil
+	}
+	present, err := s.presentObject(ctx, k)
+	if err == nil && crdt.MayHaveClearedSketch(present, lost, seen) {
+		return errClearedSketch
+	}
+	return err
 }
 
 // presentObject reads k from a majority of its owners.

@@ -1,6 +1,7 @@
 package lifecycle_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"testing"
@@ -146,6 +147,31 @@ func TestSalvageBringsNoClearedCountBack(t *testing.T) {
 	expect.Equal(t, "counts on request", d.counts(newRecord(), "kept", "cleared"), []int64{8, 8})
 }
 
+// Two counters have an exactly-once increment of 5, which a lost disk has folded. One is cleared afterwards.
+func TestSalvageBringsNoClearedFoldedSumBack(t *testing.T) {
+	t.Parallel()
+	d := newLostDisk(t, replica.DataType{Kind: crdt.Counter})
+	once := newRecord()
+	for _, object := range []string{"kept", "cleared"} {
+		record := partOf(object, once)
+		d.write(record, crdt.Assign, crdt.AppendDelta(nil, 5))
+		folding := expect.Got(crdt.NewFolding(nil, d.stored[record].Context, time.Now(), 1))(t)
+		expect.NoError(t, expect.ErrOf(folding.Add(string(once.Append(nil)), d.stored[record].Siblings)))
+		sum, _ := folding.Result()
+		if object == "kept" { // the cluster has folded it too
+			d.write(partOf(object, crdt.Folded()), crdt.Assign, sum.Value, sum.Meta...)
+		}
+		sum.Dot = unseenDot()
+		d.writeLost(partOf(object, crdt.Folded()), sum)
+	}
+	d.replace()
+	d.clear(partOf("cleared", once))
+
+	got := d.salvage(false)
+	expect.Equal(t, "counts", d.counts(once, "kept", "cleared"), []int64{5, 0})
+	expect.Equal(t, "objects in doubt", got.ObjectsInDoubt, 1)
+}
+
 // Only a lost disk and a backup have some increments, and the backup is restored first.
 func TestSalvageDoesNotCountARestoredIncrementAgain(t *testing.T) {
 	t.Parallel()
@@ -188,4 +214,39 @@ func TestSalvageDoesNotCountARestoredIncrementAgain(t *testing.T) {
 	d.salvage(true)
 	expect.Equal(t, "counts on request", d.counts(once, all...), []int64{100, 200, 14, 77, 57})
 	expect.Equal(t, "objects in doubt once they are written", d.salvage(false).ObjectsInDoubt, 0)
+}
+
+// HyperLogLogs have two elements, and a third that only a lost disk has. Some are cleared afterwards.
+func TestSalvageBringsNoClearedElementsBack(t *testing.T) {
+	t.Parallel()
+	d := newLostDisk(t, replica.DataType{Kind: crdt.HyperLogLog, Precision: crdt.PrecisionDefault})
+	sketchOf := func(elements string) []byte {
+		return expect.Got(crdt.Sketch(crdt.PrecisionDefault, bytes.Fields([]byte(elements))))(t)
+	}
+	kept, cleared, reused := partOf("kept", crdt.Part{}), partOf("cleared", crdt.Part{}), partOf("reused", crdt.Part{})
+	for _, k := range []replica.Key{kept, cleared, reused} {
+		d.write(k, crdt.Observe, sketchOf("a b"))
+		d.writeLost(k, causal.Sibling{Dot: unseenDot(), Value: sketchOf("a b c"), Meta: d.stored[k].Since()})
+	}
+	whollyLost := partOf("wholly lost", crdt.Part{})
+	d.writeLost(whollyLost, causal.Sibling{Dot: unseenDot(), Value: sketchOf("a")})
+	d.stored[whollyLost] = d.lost[whollyLost]
+	d.writeLost(whollyLost, causal.Sibling{Dot: unseenDot(), Value: sketchOf("a b"), Meta: d.stored[whollyLost].Since()})
+	d.replace()
+	d.clear(cleared, reused)
+	d.write(reused, crdt.Observe, sketchOf("x"))
+	d.write(kept, crdt.Observe, sketchOf("x"))
+	sizes := func() (sizes []uint64) {
+		for _, k := range []replica.Key{kept, whollyLost, cleared, reused} {
+			sizes = append(sizes, expect.Got(crdt.Cardinality(membertest.Get(t, d.a, k).Siblings))(t))
+		}
+		return sizes
+	}
+
+	got := d.salvage(false)
+	expect.Equal(t, "sizes", sizes(), []uint64{4, 2, 0, 1})
+	expect.Equal(t, "objects in doubt", got.ObjectsInDoubt, 2)
+
+	d.salvage(true)
+	expect.Equal(t, "sizes on request", sizes(), []uint64{4, 2, 3, 4})
 }
