@@ -57,6 +57,9 @@ type salvageJob struct {
 		progress reports.SalvageProgress
 		// named has the keys that were reported as in doubt.
 		named map[replica.Key]bool
+		// diverged has the reason, if any, for which a diverged key keeps all missing strict keys from being
+		// written. Its index says whether these are Redis' keys.
+		diverged map[bool]error
 	}
 }
 
@@ -93,6 +96,7 @@ func (mr *Runner) Salvage(ctx context.Context, scope reports.SalvageScope, repor
 	s := &salvageJob{runner: mr, old: old, store: disk, report: report, scope: scope}
 	s.unfinished = make(map[replica.Key]bool)
 	s.mu.named = make(map[replica.Key]bool)
+	s.mu.diverged = make(map[bool]error)
 	s.salt = causal.Actor(rand.Uint64() << 8)
 	s.count(func(p *reports.SalvageProgress) {
 		p.Member = old.ID()
@@ -107,6 +111,11 @@ func (mr *Runner) Salvage(ctx context.Context, scope reports.SalvageScope, repor
 		return replica.Errorf(replica.KindUnavailable, "the unfinished transactions in %s can't be checked: %v", scope.Directory, err)
 	}
 	s.readLedgers(ctx, partitions)
+	if scope.StrictKeys && !scope.InDoubt {
+		forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) {
+			s.findDiverged(ctx, p)
+		})
+	}
 	defer s.keepTimersPaused(ctx)()
 	forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) {
 		s.partition(ctx, p)

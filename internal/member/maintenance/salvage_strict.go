@@ -57,7 +57,7 @@ func (s *salvageJob) strictKey(ctx context.Context, v strictValue) error {
 		if counts.MayBeLost {
 			s.reportInDoubt(v.key)
 		}
-		return cmp.Or(err, s.leaveMissing(counts.Missing))
+		return cmp.Or(err, s.leaveMissing(v.key, counts.Missing))
 	}
 	found, err := s.runner.coord.Get(ctx, replica.Get{Key: v.key})
 	if err != nil {
@@ -84,7 +84,7 @@ func (s *salvageJob) strictKey(ctx context.Context, v strictValue) error {
 	}
 	s.reportInDoubt(v.key)
 	if !s.mayWrite(v.key) {
-		return s.leaveMissing(1)
+		return s.leaveMissing(v.key, 1)
 	}
 	return s.writeStrictKey(ctx, w)
 }

@@ -88,14 +88,23 @@ func (s *salvageJob) reportUnknownTransaction(err error) {
 
 // mayWrite reports whether the operator has asked for the strict key k, should the cluster lack it.
 func (s *salvageJob) mayWrite(k replica.Key) bool {
-	isInDoubt := s.hasUnknownTransaction || s.unfinished[k]
-	return s.scope.StrictKeys && (s.scope.InDoubt || !isInDoubt)
+	return s.scope.StrictKeys && (s.scope.InDoubt || s.doubtOf(k) == nil)
 }
 
-// leaveMissing reports strict keys that the cluster lacks, and for which s.mayWrite is false.
-func (s *salvageJob) leaveMissing(keys int) error {
-	if keys > 0 && s.scope.StrictKeys {
+// doubtOf returns why the strict key k may be only a part of a transaction, or nil.
+func (s *salvageJob) doubtOf(k replica.Key) error {
+	if s.hasUnknownTransaction || s.unfinished[k] {
 		return errUnfinished
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.diverged[isRedis(k)]
+}
+
+// leaveMissing reports that the cluster lacks keys that are stored in k, for which s.mayWrite is false.
+func (s *salvageJob) leaveMissing(k replica.Key, keys int) error {
+	if keys > 0 && s.scope.StrictKeys {
+		return s.doubtOf(k)
 	}
 	s.count(func(sum *reports.SalvageProgress) { sum.StrictKeysMissing += keys })
 	return nil

@@ -80,6 +80,20 @@ func TestSalvageRedisKeys(t *testing.T) {
 	salvage(disk, strictKeys, counts{Written: 1, Differing: 1})
 	checkLargeKey(a)
 
+	// The disk has the result of a transaction. The cluster has a state that was not built on it.
+	for _, transaction := range []string{"decrby {a}x 10; set {a}y 10", "rename {a}x {a}y"} {
+		execute("set {a}x 100")
+		execute(transaction)
+		tagged := keyset.Of(command.Key{Name: "{a}x"}).Key()
+		o := expect.Got(causal.DecodeObject(redisObjectsOf(t, a)[tagged]))(t)
+		o.State().State.Version += 1 << 40
+		execute("set {a}x 100; del {a}y")
+		differing := strings.Count(transaction, "decrby")
+		lastError = salvage(map[replica.Key][]byte{tagged: causal.AppendObject(nil, o)}, strictKeys, counts{Differing: differing, Left: 1})
+		expect.Equal(t, "the error names the flag", strings.Contains(lastError, "--in-doubt"), true)
+		expect.Equal(t, "keys of the finished transaction", execute("mget {a}x {a}y"), "*2 $3 100 _")
+	}
+
 	execute("set primary 1")
 	execute("set finished 1")
 	disk = redisObjectsOf(t, a)

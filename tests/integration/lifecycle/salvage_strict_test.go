@@ -144,7 +144,8 @@ func TestSalvageStrictKeys(t *testing.T) {
 		expect.Equal(t, "the lost key is found", kv.Read(lost.Key).Found, false)
 		expect.Equal(t, "values", others(), []string{"", "old", "new", "new", ""})
 
-		run(t, true, counts{Written: 2, Differing: 1})
+		run(t, true, counts{InDoubt: 2, Differing: 1}) // the rewritten key has not been built on the disk's value
+		runInDoubt(t, counts{Written: 2, Differing: 1})
 		expect.Equal(t, "values", others(), []string{"old", "old", "new", "new", ""})
 		expect.Equal(t, "version of the rewritten key", kv.Read(rewritten.Key).Siblings[0].Version, version)
 		found, err := b.Get(t.Context(), replica.Get{Key: lost})
@@ -154,6 +155,33 @@ func TestSalvageStrictKeys(t *testing.T) {
 		expect.Equal(t, "its version is new", got.State.Version != ballot, true)
 
 		run(t, true, counts{Differing: 1})
+	})
+	// A transaction has changed or deleted alice, and created bob. The cluster has lost both writes.
+	t.Run("a finished transaction", func(t *testing.T) {
+		for differing, change := range []causal.Sibling{{Tombstone: true}, {Value: []byte("90")}} {
+			alice, bob := newKey(), newKey()
+			kv.Write(alice.Key, "100")
+			fill(t, map[replica.Key][]byte{alice: register(change), bob: register(causal.Sibling{Value: []byte("10")})})
+			named := a.Metric(t, "events_total", "salvage_key_differs")
+			run(t, true, counts{Differing: uint64(differing), InDoubt: 1})
+			expect.Equal(t, "values", []string{kv.Value(alice.Key), kv.Value(bob.Key)}, []string{"100", ""})
+			expect.Equal(t, "keys that events name", a.Metric(t, "events_total", "salvage_key_differs")-named, 1)
+			runInDoubt(t, counts{Differing: uint64(differing), Written: 1})
+		}
+	})
+	t.Run("a key that was written after the disk's value causes no doubt", func(t *testing.T) {
+		alice, bob := newKey(), newKey()
+		kv.Write(alice.Key, "90")
+		fill(t, map[replica.Key][]byte{alice: causal.AppendObject(nil, membertest.Get(t, a, alice)), bob: oldValue})
+		kv.Write(alice.Key, "80")
+		run(t, true, counts{Differing: 1, Written: 1})
+	})
+	t.Run("a record of a consumer group causes no doubt", func(t *testing.T) {
+		c.Create(t, replica.NewStrictBucketType(replica.OwnType, 2))
+		position := membertest.KeyIn(a, replica.OwnType, 3)
+		expect.NoError(t, expect.ErrOf(a.Write(t.Context(), replica.Write{Key: position, Value: []byte("new")})))
+		fill(t, map[replica.Key][]byte{position: oldValue, newKey(): oldValue})
+		run(t, true, counts{Differing: 1, Written: 1})
 	})
 	t.Run("unfinished transactions", func(t *testing.T) {
 		primary, changed, created, deleted := newKey(), newKey(), newKey(), newKey()
@@ -262,7 +290,7 @@ func TestSalvageStrictKeys(t *testing.T) {
 			}()
 			return true
 		})
-		run(t, true, counts{Differing: 1})
+		runInDoubt(t, counts{Differing: 1}) // reads each key only once
 		expect.NoError(t, <-written)
 		expect.Equal(t, "value", kv.Value(k.Key), "new")
 	})

@@ -98,6 +98,36 @@ func (s *Store) Salvage(ctx context.Context, id keyset.ID, old OldKeyset, writes
 	return counts, err
 }
 
+// FindDiffering returns the name of a key that the cluster has, and that old lacks or has with another value.
+// old.Value is empty if the keyset was deleted.
+func (s *Store) FindDiffering(id keyset.ID, old OldKeyset) (name string, isFound bool, err error) {
+	if !s.calls.Enter() {
+		return "", false, errStopping
+	}
+	defer s.calls.Leave()
+	defer paged.Catch(&err)
+	g := new(keyset.Keyset)
+	if len(old.Value) > 0 {
+		g, err = keyset.Decode(old.Value, &oldPages{keysetPages: &keysetPages{store: s, id: id, isSweeping: true}, read: old.Read})
+		if err != nil {
+			return "", false, err
+		}
+	}
+	if err := old.finishCommitted(g); err != nil {
+		return "", false, err
+	}
+	present, err := s.readKeyset(id, clock.Now().Add(s.callTime()))
+	if err != nil {
+		return "", false, err
+	}
+	for _, e := range present.From(keyset.Place{}, s.member.TimeOfDay().Earliest) {
+		if was := g.Entry(e.Name); !was.HasValue() || !keyset.IsSameKey(e, was) {
+			return strings.Clone(e.Name), true, nil
+		}
+	}
+	return "", false, nil
+}
+
 // finishCommitted applies to g, the decoded keyset, the staged writes whose commit records are on the same disk.
 func (old OldKeyset) finishCommitted(g *keyset.Keyset) (err error) {
 	defer paged.Catch(&err)
