@@ -118,8 +118,7 @@ var limitCases = map[string][]limitCase{
 		{`transactions{commands{arguments:["MGET","a","b","c"]}}`, 3, bothRates},
 		{`transactions{commands{arguments:["SET","a",$16KiB]}}`, 2, bothRates},
 	},
-	"Records.Confirm": keyCases,
-	"Records.Scan":    scanCases,
+	"Records.Scan": scanCases,
 	"Records.Restore": {
 		{"$type records{key$key siblings{}} | records{key$key deleted:true}", 2, allLimits},
 		{"$type records{key$key deleted:true}", 1, bothRates},

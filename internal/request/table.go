@@ -312,12 +312,6 @@ func table() []*operation {
 			reservesBytes: true,
 			run:           runIn(recordsOf, (*records.Service).Restore),
 		}.operation(),
-		operationSpec[*ringdv1.ConfirmRequest, *ringdv1.ConfirmResponse]{
-			method: ringdv1.Records_Confirm_FullMethodName,
-			on:     bucketOfKey[*ringdv1.ConfirmRequest],
-			class:  reads,
-			run:    runIn(recordsOf, (*records.Service).Confirm),
-		}.operation(),
 
 		// Change feeds and their groups.
 		changesOperation(nil),

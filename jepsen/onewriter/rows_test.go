@@ -40,10 +40,9 @@ var withoutRow = map[string][]string{
 	"they are for a cluster that has lost data, of which the manual promises no state": {
 		"Admin/Recover", "Admin/RepairIncomplete", "Admin/Salvage",
 	},
-	"it returns no value, and only decides whether an import starts over": {"Records/Confirm"},
-	"it only words a note for people":                                     {"Notes"},
-	"topics store nothing":                                                {"Topics", "POST /topics/{topic}", "GET /topics/{topic}"},
-	"they need a second cluster: see jepsen sites":                        {"Sites", "SiteHistories", "SiteLines", "Standbys"},
+	"it only words a note for people":              {"Notes"},
+	"topics store nothing":                         {"Topics", "POST /topics/{topic}", "GET /topics/{topic}"},
+	"they need a second cluster: see jepsen sites": {"Sites", "SiteHistories", "SiteLines", "Standbys"},
 	"what they store is up to a program that embeds ringd: see the workload entities": {
 		"Services", "POST /services/{service}/{method}/keys/{key}", "POST /services/{service}/{method}/partitions/{partition}",
 	},

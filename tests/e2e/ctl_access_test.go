@@ -105,16 +105,13 @@ func TestRingctlWithAccounts(t *testing.T) {
 func TestAUserWhoMayOnlyWriteResumesAnImport(t *testing.T) {
 	ca, dir := proctest.NewCA(t), t.TempDir()
 	m := proctest.StartTLS(t, ca, 1).Members[0]
-	// The last line fails, so every run leaves its journal. Most lines of the large file go in batches.
-	for name, n := range map[string]int{"small": 20, "large": 5000} {
-		var text strings.Builder
-		for i := range n {
-			fmt.Fprintf(&text, `{"key":"k%d","value":"v"}`+"\n", i)
-		}
-		text.WriteString(`{"value":"has no key"}` + "\n")
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text.String()), 0o600); err != nil {
-			t.Fatal(err)
-		}
+	var text strings.Builder
+	for i := range 20 {
+		fmt.Fprintf(&text, `{"key":"k%d","value":"v"}`+"\n", i)
+	}
+	text.WriteString(`{"value":"has no key"}` + "\n") // this line fails, so every run leaves its journal
+	if err := os.WriteFile(filepath.Join(dir, "small"), []byte(text.String()), 0o600); err != nil {
+		t.Fatal(err)
 	}
 	admin, loader := m.ClientTLSDir, ca.ClientDir("loader")
 	for _, step := range []struct {
@@ -126,17 +123,14 @@ func TestAUserWhoMayOnlyWriteResumesAnImport(t *testing.T) {
 		{admin, "user create loader --no-password", 0, ""},
 		{admin, "grant --action write --prefix in- --to loader", 0, ""},
 		{admin, "accounts enable", 0, ""},
-		{loader, "import large --bucket in-large", 1, "5000 stored"},
-		{loader, "import large --bucket in-large", 1, "resuming after"},
 		{loader, "import small --bucket in-small", 1, "20 stored"},
-		{loader, "import small --bucket in-small", 1, "resuming after"},
+		{admin, "delete in-small k0", 0, ""},
+		{loader, "import small --bucket in-small", 1, "may not read its keys"},
+		{loader, "import small --bucket in-small --trust-progress", 1, "0 stored, 1 failed, 20 lines done with before"},
+		{admin, "count in-small", 0, "19"},
 		{admin, "bucket drop in-small --yes", 0, ""},
-		{loader, "import small --bucket in-small", 1, "has lost keys since the earlier run: starting over"},
-		{admin, "get in-small k0", 0, "v"},
 		{loader, "import small --bucket in-small --from-start", 1, "20 stored"},
-		{loader, "import small --bucket in-small", 1, "resuming after"},
-		{admin, "bucket delete in-small --yes", 0, ""},
-		{loader, "import small --bucket in-small", 1, "has lost keys since the earlier run: starting over"},
+		{admin, "get in-small k0", 0, "v"},
 	} {
 		ringctl := proctest.NewCtl(t)
 		ringctl.Dir = dir

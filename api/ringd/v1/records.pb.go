@@ -612,104 +612,6 @@ func (x *RestoreResponse) GetPruned() uint64 {
 	return 0
 }
 
-type ConfirmRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Key   *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// context is that of the put's response.
-	Context       []byte `protobuf:"bytes,2,opt,name=context,proto3" json:"context,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ConfirmRequest) Reset() {
-	*x = ConfirmRequest{}
-	mi := &file_ringd_v1_records_proto_msgTypes[7]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ConfirmRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ConfirmRequest) ProtoMessage() {}
-
-func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_records_proto_msgTypes[7]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ConfirmRequest.ProtoReflect.Descriptor instead.
-func (*ConfirmRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_records_proto_rawDescGZIP(), []int{7}
-}
-
-func (x *ConfirmRequest) GetKey() *Key {
-	if x != nil {
-		return x.Key
-	}
-	return nil
-}
-
-func (x *ConfirmRequest) GetContext() []byte {
-	if x != nil {
-		return x.Context
-	}
-	return nil
-}
-
-type ConfirmResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// found is false if the value has been deleted or replaced, or has expired.
-	Found         bool `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ConfirmResponse) Reset() {
-	*x = ConfirmResponse{}
-	mi := &file_ringd_v1_records_proto_msgTypes[8]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ConfirmResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ConfirmResponse) ProtoMessage() {}
-
-func (x *ConfirmResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_records_proto_msgTypes[8]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ConfirmResponse.ProtoReflect.Descriptor instead.
-func (*ConfirmResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_records_proto_rawDescGZIP(), []int{8}
-}
-
-func (x *ConfirmResponse) GetFound() bool {
-	if x != nil {
-		return x.Found
-	}
-	return false
-}
-
 type RestoreResponse_Result struct {
 	state         protoimpl.MessageState  `protogen:"open.v1"`
 	Outcome       RestoreResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=ringd.v1.RestoreResponse_Outcome" json:"outcome,omitempty"`
@@ -720,7 +622,7 @@ type RestoreResponse_Result struct {
 
 func (x *RestoreResponse_Result) Reset() {
 	*x = RestoreResponse_Result{}
-	mi := &file_ringd_v1_records_proto_msgTypes[9]
+	mi := &file_ringd_v1_records_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -732,7 +634,7 @@ func (x *RestoreResponse_Result) String() string {
 func (*RestoreResponse_Result) ProtoMessage() {}
 
 func (x *RestoreResponse_Result) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_records_proto_msgTypes[9]
+	mi := &file_ringd_v1_records_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -818,16 +720,10 @@ const file_ringd_v1_records_proto_rawDesc = "" +
 	"\x04KEPT\x10\x03\x12\v\n" +
 	"\aEXPIRED\x10\x04\x12\v\n" +
 	"\aDELETED\x10\x05\x12\v\n" +
-	"\aDERIVED\x10\x06\"K\n" +
-	"\x0eConfirmRequest\x12\x1f\n" +
-	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12\x18\n" +
-	"\acontext\x18\x02 \x01(\fR\acontext\"'\n" +
-	"\x0fConfirmResponse\x12\x14\n" +
-	"\x05found\x18\x01 \x01(\bR\x05found2\xde\x01\n" +
+	"\aDERIVED\x10\x062\x94\x01\n" +
 	"\aRecords\x12?\n" +
 	"\x04Scan\x12\x15.ringd.v1.ScanRequest\x1a\x16.ringd.v1.ScanResponse\"\b\x82\x90\x1c\x04\b\x03\x10\x02\x12H\n" +
-	"\aRestore\x12\x18.ringd.v1.RestoreRequest\x1a\x19.ringd.v1.RestoreResponse\"\b\x82\x90\x1c\x04\b\x02\x10\x02\x12H\n" +
-	"\aConfirm\x12\x18.ringd.v1.ConfirmRequest\x1a\x19.ringd.v1.ConfirmResponse\"\b\x82\x90\x1c\x04\b\x02\x10\x02B-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
+	"\aRestore\x12\x18.ringd.v1.RestoreRequest\x1a\x19.ringd.v1.RestoreResponse\"\b\x82\x90\x1c\x04\b\x02\x10\x02B-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
 
 var (
 	file_ringd_v1_records_proto_rawDescOnce sync.Once
@@ -842,7 +738,7 @@ func file_ringd_v1_records_proto_rawDescGZIP() []byte {
 }
 
 var file_ringd_v1_records_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_ringd_v1_records_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_ringd_v1_records_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_ringd_v1_records_proto_goTypes = []any{
 	(RestoreResponse_Outcome)(0),   // 0: ringd.v1.RestoreResponse.Outcome
 	(*Record)(nil),                 // 1: ringd.v1.Record
@@ -852,40 +748,35 @@ var file_ringd_v1_records_proto_goTypes = []any{
 	(*RestoreRequest)(nil),         // 5: ringd.v1.RestoreRequest
 	(*Prune)(nil),                  // 6: ringd.v1.Prune
 	(*RestoreResponse)(nil),        // 7: ringd.v1.RestoreResponse
-	(*ConfirmRequest)(nil),         // 8: ringd.v1.ConfirmRequest
-	(*ConfirmResponse)(nil),        // 9: ringd.v1.ConfirmResponse
-	(*RestoreResponse_Result)(nil), // 10: ringd.v1.RestoreResponse.Result
-	(*Key)(nil),                    // 11: ringd.v1.Key
-	(*Sibling)(nil),                // 12: ringd.v1.Sibling
-	(*Entry)(nil),                  // 13: ringd.v1.Entry
-	(*ErrorDetail)(nil),            // 14: ringd.v1.ErrorDetail
+	(*RestoreResponse_Result)(nil), // 8: ringd.v1.RestoreResponse.Result
+	(*Key)(nil),                    // 9: ringd.v1.Key
+	(*Sibling)(nil),                // 10: ringd.v1.Sibling
+	(*Entry)(nil),                  // 11: ringd.v1.Entry
+	(*ErrorDetail)(nil),            // 12: ringd.v1.ErrorDetail
 }
 var file_ringd_v1_records_proto_depIdxs = []int32{
-	11, // 0: ringd.v1.Record.key:type_name -> ringd.v1.Key
-	12, // 1: ringd.v1.Record.siblings:type_name -> ringd.v1.Sibling
-	13, // 2: ringd.v1.Record.entry:type_name -> ringd.v1.Entry
+	9,  // 0: ringd.v1.Record.key:type_name -> ringd.v1.Key
+	10, // 1: ringd.v1.Record.siblings:type_name -> ringd.v1.Sibling
+	11, // 2: ringd.v1.Record.entry:type_name -> ringd.v1.Entry
 	3,  // 3: ringd.v1.ScanRequest.cursor:type_name -> ringd.v1.ScanCursor
-	11, // 4: ringd.v1.ScanRequest.keys:type_name -> ringd.v1.Key
+	9,  // 4: ringd.v1.ScanRequest.keys:type_name -> ringd.v1.Key
 	1,  // 5: ringd.v1.ScanResponse.records:type_name -> ringd.v1.Record
 	3,  // 6: ringd.v1.ScanResponse.cursor:type_name -> ringd.v1.ScanCursor
 	1,  // 7: ringd.v1.RestoreRequest.records:type_name -> ringd.v1.Record
 	6,  // 8: ringd.v1.RestoreRequest.prune:type_name -> ringd.v1.Prune
-	13, // 9: ringd.v1.Prune.after:type_name -> ringd.v1.Entry
-	10, // 10: ringd.v1.RestoreResponse.results:type_name -> ringd.v1.RestoreResponse.Result
-	11, // 11: ringd.v1.ConfirmRequest.key:type_name -> ringd.v1.Key
-	0,  // 12: ringd.v1.RestoreResponse.Result.outcome:type_name -> ringd.v1.RestoreResponse.Outcome
-	14, // 13: ringd.v1.RestoreResponse.Result.error:type_name -> ringd.v1.ErrorDetail
-	2,  // 14: ringd.v1.Records.Scan:input_type -> ringd.v1.ScanRequest
-	5,  // 15: ringd.v1.Records.Restore:input_type -> ringd.v1.RestoreRequest
-	8,  // 16: ringd.v1.Records.Confirm:input_type -> ringd.v1.ConfirmRequest
-	4,  // 17: ringd.v1.Records.Scan:output_type -> ringd.v1.ScanResponse
-	7,  // 18: ringd.v1.Records.Restore:output_type -> ringd.v1.RestoreResponse
-	9,  // 19: ringd.v1.Records.Confirm:output_type -> ringd.v1.ConfirmResponse
-	17, // [17:20] is the sub-list for method output_type
-	14, // [14:17] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	11, // 9: ringd.v1.Prune.after:type_name -> ringd.v1.Entry
+	8,  // 10: ringd.v1.RestoreResponse.results:type_name -> ringd.v1.RestoreResponse.Result
+	0,  // 11: ringd.v1.RestoreResponse.Result.outcome:type_name -> ringd.v1.RestoreResponse.Outcome
+	12, // 12: ringd.v1.RestoreResponse.Result.error:type_name -> ringd.v1.ErrorDetail
+	2,  // 13: ringd.v1.Records.Scan:input_type -> ringd.v1.ScanRequest
+	5,  // 14: ringd.v1.Records.Restore:input_type -> ringd.v1.RestoreRequest
+	4,  // 15: ringd.v1.Records.Scan:output_type -> ringd.v1.ScanResponse
+	7,  // 16: ringd.v1.Records.Restore:output_type -> ringd.v1.RestoreResponse
+	15, // [15:17] is the sub-list for method output_type
+	13, // [13:15] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_records_proto_init() }
@@ -904,7 +795,7 @@ func file_ringd_v1_records_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_records_proto_rawDesc), len(file_ringd_v1_records_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   10,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

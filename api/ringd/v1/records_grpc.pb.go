@@ -21,15 +21,14 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	Records_Scan_FullMethodName    = "/ringd.v1.Records/Scan"
 	Records_Restore_FullMethodName = "/ringd.v1.Records/Restore"
-	Records_Confirm_FullMethodName = "/ringd.v1.Records/Confirm"
 )
 
 // RecordsClient is the client API for Records service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Records copies data out of a cluster and back into one, for backups and exports. Errors are those of KV. Scan and
-// Restore tell something about stored values, so the caller needs a grant to read besides that of the rule.
+// Records copies data out of a cluster and back into one, for backups and exports. Errors are those of KV. Both calls
+// tell something about stored values, so the caller needs a grant to read besides that of the rule.
 type RecordsClient interface {
 	// Scan reads a page of the records of one partition. It asks all owners that are up, and needs a majority of the
 	// owners. Fallbacks don't count.
@@ -38,9 +37,6 @@ type RecordsClient interface {
 	// The timers of restored entities wait until no request has come for five seconds. Until it has finished, a client
 	// should each second send a request without records for each bucket of such entities, which names that bucket.
 	Restore(ctx context.Context, in *RestoreRequest, opts ...grpc.CallOption) (*RestoreResponse, error)
-	// Confirm says whether a key still has the value of an earlier put, by a read at a majority of its owners. It ignores
-	// the other values of the key, so it needs no grant to read. It refuses strict keys and data types.
-	Confirm(ctx context.Context, in *ConfirmRequest, opts ...grpc.CallOption) (*ConfirmResponse, error)
 }
 
 type recordsClient struct {
@@ -71,22 +67,12 @@ func (c *recordsClient) Restore(ctx context.Context, in *RestoreRequest, opts ..
 	return out, nil
 }
 
-func (c *recordsClient) Confirm(ctx context.Context, in *ConfirmRequest, opts ...grpc.CallOption) (*ConfirmResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ConfirmResponse)
-	err := c.cc.Invoke(ctx, Records_Confirm_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // RecordsServer is the server API for Records service.
 // All implementations must embed UnimplementedRecordsServer
 // for forward compatibility.
 //
-// Records copies data out of a cluster and back into one, for backups and exports. Errors are those of KV. Scan and
-// Restore tell something about stored values, so the caller needs a grant to read besides that of the rule.
+// Records copies data out of a cluster and back into one, for backups and exports. Errors are those of KV. Both calls
+// tell something about stored values, so the caller needs a grant to read besides that of the rule.
 type RecordsServer interface {
 	// Scan reads a page of the records of one partition. It asks all owners that are up, and needs a majority of the
 	// owners. Fallbacks don't count.
@@ -95,9 +81,6 @@ type RecordsServer interface {
 	// The timers of restored entities wait until no request has come for five seconds. Until it has finished, a client
 	// should each second send a request without records for each bucket of such entities, which names that bucket.
 	Restore(context.Context, *RestoreRequest) (*RestoreResponse, error)
-	// Confirm says whether a key still has the value of an earlier put, by a read at a majority of its owners. It ignores
-	// the other values of the key, so it needs no grant to read. It refuses strict keys and data types.
-	Confirm(context.Context, *ConfirmRequest) (*ConfirmResponse, error)
 	mustEmbedUnimplementedRecordsServer()
 }
 
@@ -113,9 +96,6 @@ func (UnimplementedRecordsServer) Scan(context.Context, *ScanRequest) (*ScanResp
 }
 func (UnimplementedRecordsServer) Restore(context.Context, *RestoreRequest) (*RestoreResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Restore not implemented")
-}
-func (UnimplementedRecordsServer) Confirm(context.Context, *ConfirmRequest) (*ConfirmResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method Confirm not implemented")
 }
 func (UnimplementedRecordsServer) mustEmbedUnimplementedRecordsServer() {}
 func (UnimplementedRecordsServer) testEmbeddedByValue()                 {}
@@ -174,24 +154,6 @@ func _Records_Restore_Handler(srv interface{}, ctx context.Context, dec func(int
 	return interceptor(ctx, in, info, handler)
 }
 
-func _Records_Confirm_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ConfirmRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(RecordsServer).Confirm(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Records_Confirm_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(RecordsServer).Confirm(ctx, req.(*ConfirmRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // Records_ServiceDesc is the grpc.ServiceDesc for Records service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -206,10 +168,6 @@ var Records_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Restore",
 			Handler:    _Records_Restore_Handler,
-		},
-		{
-			MethodName: "Confirm",
-			Handler:    _Records_Confirm_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -290,7 +290,6 @@ func TestWhatRequestsNeed(t *testing.T) {
 		{"KV/ListBuckets", message[ringdv1.ListBucketsRequest](`bucket_type:"t"`), "list a part of " + inType},
 		{"Records/Scan", message[ringdv1.ScanRequest](named + ` cursor{bucket:"c"}`), "list and read " + inBucket},
 		{"Records/Scan", message[ringdv1.ScanRequest](`bucket_type:"t" cursor{bucket:"b"}`), "list and read " + inType},
-		{"Records/Confirm", message[ringdv1.ConfirmRequest](key), "write " + inBucket},
 		{"Records/Restore", message[ringdv1.RestoreRequest](named), "write and read " + inBucket},
 		{"Records/Restore", message[ringdv1.RestoreRequest](`bucket_type:"t" records{` + key + `}`), "write and read " + inType},
 		{"Feeds/Changes", message[ringdv1.ChangesRequest](named), "list and read " + inBucket},

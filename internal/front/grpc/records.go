@@ -21,8 +21,3 @@ func (s *Records) Scan(ctx context.Context, r *ringdv1.ScanRequest) (*ringdv1.Sc
 func (s *Records) Restore(ctx context.Context, r *ringdv1.RestoreRequest) (*ringdv1.RestoreResponse, error) {
 	return answer[*ringdv1.RestoreResponse](ctx, s.coreService, r)
 }
-
-// Confirm implements ringdv1.RecordsServer.
-func (s *Records) Confirm(ctx context.Context, r *ringdv1.ConfirmRequest) (*ringdv1.ConfirmResponse, error) {
-	return answer[*ringdv1.ConfirmResponse](ctx, s.coreService, r)
-}

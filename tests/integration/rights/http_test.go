@@ -72,7 +72,7 @@ var httpRequests = map[string]httpRequest{
 	"Monitor.Health":           {method: "GET", path: "/v1/alarms"},
 
 	"Indexes.Query": {}, "Notes.ExplainBucket": {},
-	"Records.Scan": {}, "Records.Restore": {}, "Records.Confirm": {}, "Feeds.GroupChanges": {}, "Redis.Execute": {},
+	"Records.Scan": {}, "Records.Restore": {}, "Feeds.GroupChanges": {}, "Redis.Execute": {},
 	"Groups.RefuseRestoredGroups": {}, "Groups.AdmitNewGroups": {}, "Groups.DeleteUnknownGroup": {}, "GroupOwners.AssignGroup": {},
 }
 

@@ -46,7 +46,7 @@ var allowedCallers = map[string]string{
 	"Indexes.Query": "follow readwrite " + bucketOwners, "Indexes.IndexProgress": "other " + bucketListers,
 	"Queries": "follow readwrite " + bucketOwners, "Notes": bucketReaders,
 	"Drops.DropBucket": bucketOwners, "Drops.DeleteBucketType": "admin", "Drops.DeletePrefix": bucketEditors,
-	"Records.Scan": "follow readwrite " + bucketOwners, "Records.Restore": "readwrite " + bucketOwners, "Records.Confirm": bucketWriters,
+	"Records.Scan": "follow readwrite " + bucketOwners, "Records.Restore": "readwrite " + bucketOwners,
 	"Feeds": feedReaders, "Polls": feedReaders, "Services.Call": callers, "Redis.Execute": "readwrite admin",
 	"Topics.Publish": "publish readwrite admin", "Topics.Subscribe": "subscribe readwrite admin",
 

@@ -292,7 +292,7 @@ func TestImportGoesOnAfterFailure(t *testing.T) {
 	}
 }
 
-func TestImportStartsOverAfterADrop(t *testing.T) {
+func TestImportDoesNotResumeAfterADrop(t *testing.T) {
 	s := startReal(t)
 	const n = 20
 	file := write(t, filepath.Join(t.TempDir(), "b.jsonl"), numbered(n)+"{\"value\":1}\n")
@@ -301,8 +301,27 @@ func TestImportStartsOverAfterADrop(t *testing.T) {
 	s.fails(exit.Failed, "resuming after", "import", file)
 	s.member.check(s.member.direct().BucketType(s.member.prefix + "default").Bucket("b").Drop(t.Context()))
 	s.fails(exit.Failed, "bucket b of type default has lost keys", "import", file)
+	s.holds("b", "")
+	s.fails(exit.Failed, "1 of 21 lines were not stored", "import", file, "--from-start")
 	if got := s.member.keys("b"); got != n {
 		t.Errorf("%d keys, want %d", got, n)
+	}
+}
+
+// Starting over would undo what clients have written and deleted, and resuming might leave out lost keys.
+func TestImportAsksWhatToDoIfLaterKeysAreGone(t *testing.T) {
+	s := startReal(t)
+	args := importOf(t, "b.jsonl", numbered(200)+"{\"value\":1}\n", "--overwrite --workers 4")
+	s.fails(exit.Failed, "1 of 201 lines were not stored", args...)
+	s.ok("put", "b", "k0000", "newer")
+	s.ok("bucket", "delete", "b", "--prefix", "k01", "--yes")
+	for range 2 {
+		s.fails(exit.Failed, "--trust-progress", args...)
+	}
+	s.fails(exit.Failed, "resuming after", append(args, "--trust-progress")...)
+	s.fails(exit.Failed, "resuming after", args...)
+	if value, n := s.ok("get", "b", "k0000"), len(strings.Fields(s.ok("keys", "b"))); value != "newer" || n != 100 {
+		t.Errorf("the updated key has %q, and the bucket has %d keys", value, n)
 	}
 }
 

@@ -151,7 +151,7 @@ func (b *batcher) send(batch []batchItem) {
 		if results[i].Written.SiblingCount > 1 {
 			b.countSibling()
 		}
-		b.end(*item.Item, storedEntry{len(item.Entry.Values[0].Data), results[i].Written.Context}, results[i].Err)
+		b.end(*item.Item, len(item.Entry.Values[0].Data), results[i].Err)
 		if next, ok := b.order.next(item.Entry.ID()); ok {
 			b.workers <- next
 		}

@@ -53,30 +53,22 @@ func (im *importer) destinationOf(e lines.Entry) (destination, error) {
 	return destination{im, c.Cluster.Client.BucketType(name).Bucket(cmp.Or(e.Bucket, c.Bucket)), c.BucketTypes[i]}, nil
 }
 
-// storedEntry describes what the import has written for an entry.
-type storedEntry struct {
-	// bytes is the size of the values.
-	bytes int
-	// context is that of the last put. It is nil for strict keys and data types, whose import needs the grant to read.
-	context client.Context
-}
-
-// store writes entry e to the cluster.
-func (im *importer) store(ctx context.Context, e lines.Entry, unsure client.RequestID) (stored storedEntry, err error) {
+// store writes entry e to the cluster, and returns the size of its values.
+func (im *importer) store(ctx context.Context, e lines.Entry, unsure client.RequestID) (bytes int, err error) {
 	d, err := im.destinationOf(e)
 	switch {
 	case err != nil:
 	case e.Part != nil:
-		stored.bytes, err = d.storePart(ctx, e.Key, e.Part)
+		bytes, err = d.storePart(ctx, e.Key, e.Part)
 	case d.bucketType.Strict:
-		stored.bytes, err = d.storeStrict(ctx, e)
+		bytes, err = d.storeStrict(ctx, e)
 	default:
-		stored, err = d.storeValues(ctx, e, unsure)
+		bytes, err = d.storeValues(ctx, e, unsure)
 	}
 	if err == nil {
 		d.supersede(e)
 	}
-	return stored, err
+	return bytes, err
 }
 
 // supersede is called after e was stored. If writes to d overwrite values (with --overwrite or

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/spotcheck"
 	"github.com/ringd/ringd/cmd/ringctl/internal/statefile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/table"
@@ -98,21 +99,26 @@ func OpenJournal(path string, s *Source, t Target, fresh bool) (j *Journal, note
 	return j, "", nil
 }
 
-// Check makes the import start over if the cluster may have lost what an earlier run has stored. The note
-// then says why. Call it before Run.
-func (j *Journal) Check(ctx context.Context, cluster records.BulkClient) (note string, err error) {
-	if j.state.Through > 0 {
+// Check returns an error if the cluster may have lost what an earlier run has stored, unless the user trusts
+// the progress. Only the user knows whether missing keys were lost or deleted, and starting over would undo
+// what clients have written since. Call it before Run.
+func (j *Journal) Check(ctx context.Context, cluster records.BulkClient, isTrusted bool) (err error) {
+	if j.state.Through == 0 {
+		// The first items that are stored again would make the file's progress pass a later check.
+		_ = j.remove() // the checkpoints report a file that can't be changed
+	} else {
 		doubts, err := j.state.Evidence.Doubts(ctx, cluster)
 		if err != nil || len(doubts) == 0 {
-			return "", err
+			return err
 		}
-		note = doubts[0].Reason + ": starting over"
-		j.state = journalState{Version: journalVersion, Source: j.state.Source, Target: j.state.Target}
+		if !isTrusted {
+			const advice = "give --trust-progress to skip the lines that were stored, " +
+				"or --from-start to store them again, even if clients have changed or deleted their keys since"
+			return exit.New(exit.Failed, advice, "the import can't safely resume: %s", doubts[0].Reason)
+		}
 	}
-	// The first items that are stored again would make the file's progress pass a later check.
-	_ = j.remove() // the checkpoints report a file that can't be changed
 	j.state.Evidence, err = spotcheck.New(ctx, cluster)
-	return note, err
+	return err
 }
 
 // Path returns the name of the journal's file.

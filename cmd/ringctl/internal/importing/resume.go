@@ -7,7 +7,6 @@ import (
 	"hash/crc32"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
 )
 
@@ -26,8 +25,8 @@ func checksumOf(item Item) uint64 {
 }
 
 // remember adds a stored entry to the journal's evidence. A value with the bucket type's default TTL counts
-// as one that never expires, so the import starts over once it has.
-func (im *importer) remember(e lines.Entry, written client.Context) {
+// as one that never expires, so its expiry raises a doubt.
+func (im *importer) remember(e lines.Entry) {
 	c := im.config
 	if c.Journal == nil {
 		return
@@ -38,10 +37,10 @@ func (im *importer) remember(e lines.Entry, written client.Context) {
 		Key:        []byte(e.Key),
 	}
 	if e.Part != nil {
-		c.Journal.state.Evidence.Add(key, max(0, int64(e.Part.Expiry)), written)
+		c.Journal.state.Evidence.AddToSpread(key, max(0, int64(e.Part.Expiry)))
 	}
 	for _, v := range e.Values {
-		c.Journal.state.Evidence.Add(key, max(0, int64(v.Expiry)), written)
+		c.Journal.state.Evidence.AddToSpread(key, max(0, int64(v.Expiry)))
 	}
 }
 

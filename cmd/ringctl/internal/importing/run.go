@@ -216,18 +216,18 @@ func (im *importer) storeItem(item Item) {
 		im.tracker.finish(item, true)
 		return
 	}
-	var stored storedEntry
+	bytes := 0
 	if err == nil {
-		stored, err = im.store(im.ctx, entry, item.unsure)
+		bytes, err = im.store(im.ctx, entry, item.unsure)
 	}
-	im.end(item, stored, err)
+	im.end(item, bytes, err)
 }
 
-// end records the result of an item.
-func (im *importer) end(item Item, stored storedEntry, err error) {
+// end records the result of an item, and the size of its values.
+func (im *importer) end(item Item, bytes int, err error) {
 	if err == nil {
-		im.stored(stored.bytes)
-		im.remember(item.Entry, stored.context)
+		im.stored(bytes)
+		im.remember(item.Entry)
 		im.tracker.finish(item, true)
 		return
 	}

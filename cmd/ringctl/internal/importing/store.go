@@ -56,12 +56,11 @@ func dropExpired(e *lines.Entry, now time.Time) bool {
 	return len(e.Values) > 0
 }
 
-// storeValues writes all values of e. On error, some may have been written, but retrying is safe. The
-// last argument, if not zero, is the request id of an earlier attempt to write e's only value, whose
-// outcome is unknown. Reusing the id keeps that attempt from being applied later.
-func (d destination) storeValues(
-	ctx context.Context, e lines.Entry, unsure client.RequestID,
-) (stored storedEntry, err error) {
+// storeValues writes all values of e, and returns their total size. On error, some may have been
+// written, but retrying is safe. The last argument, if not zero, is the request id of an earlier
+// attempt to write e's only value, whose outcome is unknown. Reusing the id keeps that attempt from
+// being applied later.
+func (d destination) storeValues(ctx context.Context, e lines.Entry, unsure client.RequestID) (bytes int, err error) {
 	values := slices.Clone(e.Values)
 	// The largest value is written first, because it is the one that most likely exceeds a limit.
 	// If it is refused, nothing of the line is stored.
@@ -70,16 +69,16 @@ func (d destination) storeValues(
 	if d.config.Overwrite {
 		found, err := d.find(ctx, e.Key, client.Head())
 		if err != nil {
-			return storedEntry{}, err
+			return 0, err
 		}
 		replaces = found.Context
 	} else if slices.ContainsFunc(values, d.expiresByDefault) {
 		if values, replaces, err = d.renew(ctx, e.Key, values); err != nil {
-			return storedEntry{}, err
+			return 0, err
 		}
 	}
 	ids := make(map[client.RequestID]bool, len(values))
-	var last client.Written
+	siblings := 0
 	for _, v := range values {
 		id := cmp.Or(unsure, client.NewRequestID())
 		for same := 0; !d.replacesValues(); same++ {
@@ -93,16 +92,15 @@ func (d destination) storeValues(
 		if replaces != nil {
 			all = append(all, client.Replaces(replaces))
 		}
-		if last, err = d.put(ctx, e.Key, v.Data, all); err != nil {
-			return storedEntry{}, err
+		if siblings, err = d.put(ctx, e.Key, v.Data, all); err != nil {
+			return 0, err
 		}
-		stored.bytes += len(v.Data)
+		bytes += len(v.Data)
 	}
-	stored.context = last.Context
-	if last.SiblingCount > len(e.Values) {
+	if siblings > len(e.Values) {
 		d.countSibling()
 	}
-	return stored, nil
+	return bytes, nil
 }
 
 // replacesValues reports whether imported values overwrite existing ones, because of --overwrite or
@@ -133,7 +131,7 @@ func (d destination) expiresByDefault(v lines.Value) bool {
 	return v.Expiry == 0 && d.bucketType.DefaultTtl.AsDuration() > 0
 }
 
-// put writes a value.
+// put writes a value, and returns how many siblings the key then has.
 //
 // An overwrite uses exactly-once delivery if possible. Without it, a slow member might apply a
 // duplicate attempt after the key's next line was stored, leaving the old value beside the new one.
@@ -141,9 +139,10 @@ func (d destination) expiresByDefault(v lines.Value) bool {
 // writes, or if this host's clock is wrong. In that case, put falls back on an ordinary write.
 func (d destination) put(
 	ctx context.Context, key string, value []byte, options []client.PutOption,
-) (written client.Written, err error) {
-	attempt := func(ctx context.Context) (err error) {
-		written, err = d.bucket.Put(ctx, key, value, options...)
+) (siblings int, err error) {
+	attempt := func(ctx context.Context) error {
+		w, err := d.bucket.Put(ctx, key, value, options...)
+		siblings = w.SiblingCount
 		return err
 	}
 	if d.replacesValues() {
@@ -158,12 +157,12 @@ func (d destination) put(
 			return err
 		})
 		if refused == nil {
-			return written, err
+			return siblings, err
 		}
 		options = plain
 	}
 	err = d.retry(ctx, attempt)
-	return written, err
+	return siblings, err
 }
 
 // find reads the given key from a quorum, regardless of the bucket type's default, so that it sees

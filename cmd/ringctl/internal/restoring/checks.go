@@ -52,7 +52,7 @@ func (r *restorer) remember(record *ringdv1.Record, outcome ringdv1.RestoreRespo
 		outcome == ringdv1.RestoreResponse_KEPT
 	// The elements of a large Redis key are restored before the key exists.
 	if hasValue && !record.Deleted && !redisrecord.IsRun(record) {
-		r.journal.state.Evidence.Add(record.Key, expiryOf(record), nil)
+		r.journal.state.Evidence.Add(record.Key, expiryOf(record))
 	}
 }
 

@@ -113,6 +113,45 @@ func TestAResumeSkipsOnlyWhatTheClusterStillHas(t *testing.T) {
 	}
 }
 
+func TestAResumeRepeatsATypeThatMayHaveLostKeysWithMembers(t *testing.T) {
+	// withMembers returns a script for a cluster in which type t has n replicas.
+	withMembers := func(n uint32, members []*ringdv1.Member) func(any) (any, error) {
+		return func(request any) (any, error) {
+			if _, ok := request.(*ringdv1.ListBucketTypesRequest); ok {
+				return &ringdv1.ListBucketTypesResponse{BucketTypes: []*ringdv1.BucketType{{Name: "t", N: n}, {Name: "u", N: 3}}}, nil
+			}
+			response, err := withStatus(1, 3600)(request)
+			if status, ok := response.(*ringdv1.StatusResponse); ok {
+				status.Members = members
+			}
+			return response, err
+		}
+	}
+	x, y, z := &ringdv1.Member{Id: "x"}, &ringdv1.Member{Id: "y"}, &ringdv1.Member{Id: "z"}
+	b := backup{records: append(numbered("t/b/", 300), recordOf("u/b/k"))}
+	for _, row := range []struct {
+		n          uint32
+		left       []*ringdv1.Member
+		startsOver bool
+	}{
+		{1, []*ringdv1.Member{x, y, z}, false},
+		{1, []*ringdv1.Member{x, y, {Id: "new"}}, true},
+		{1, []*ringdv1.Member{x, y, {Id: "z", State: "gone"}}, true},
+		{3, []*ringdv1.Member{x, y}, false},
+		{3, []*ringdv1.Member{x}, true},
+	} {
+		c := newTarget(t)
+		c.Journal, c.Resume = filepath.Join(t.TempDir(), "journal"), true
+		if _, err := c.restore(b, either(failAt("u/b/k"), withMembers(row.n, []*ringdv1.Member{x, y, z}))); err == nil {
+			t.Fatal("the first run has succeeded")
+		}
+		report, err := c.restore(b, withMembers(row.n, row.left))
+		if (report.Resumed == 0) != row.startsOver || err != nil {
+			t.Errorf("%v: %+v, %v, and the notes %q", row, report, err, c.notes)
+		}
+	}
+}
+
 func TestAResumeRepeatsOnlyTheTypeThatHasLostKeys(t *testing.T) {
 	s := newLarge(t, &ringdv1.BucketType{Name: "t", N: 3}, numbered("t/b/", 80))
 	other := newLarge(t, &ringdv1.BucketType{Name: "u", N: 3}, numbered("u/b/", 70)).chain[0]

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/feature/bulk/records"
 )
 
@@ -22,6 +23,9 @@ type Evidence struct {
 type evidenceState struct {
 	Cluster clusterMark             `json:"cluster"`
 	Types   map[string]*typeSamples `json:"types,omitempty"`
+	// Members has the ids of the members that stored data when the last run began.
+	Members []string    `json:"members,omitempty"`
+	Spread  []spreadKey `json:"spread,omitempty"`
 }
 
 // MarshalJSON implements json.Marshaler.
@@ -41,7 +45,12 @@ func (e *Evidence) UnmarshalJSON(text []byte) error {
 // New returns the evidence of a job that has written nothing yet.
 func New(ctx context.Context, cluster records.BulkClient) (*Evidence, error) {
 	e := new(Evidence)
-	err := cluster.Retry(ctx, func(ctx context.Context) (err error) {
+	err := cluster.Retry(ctx, func(ctx context.Context) error {
+		status, err := cluster.Client.Admin().Status(ctx, &ringdv1.StatusRequest{})
+		if err != nil {
+			return err
+		}
+		e.mu.Members = storingMembers(status)
 		e.mu.Cluster, err = markCluster(ctx, cluster.Client, nil)
 		return err
 	})
@@ -72,6 +81,10 @@ func (e *Evidence) Doubts(ctx context.Context, cluster records.BulkClient) ([]Do
 	if err != nil {
 		return nil, err
 	}
+	departures, err := e.memberDoubts(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
 	var doubts []Doubt
 	isDoubted := make(map[string]bool)
 	add := func(bucketType, reason string) {
@@ -83,8 +96,14 @@ func (e *Evidence) Doubts(ctx context.Context, cluster records.BulkClient) ([]Do
 	for _, gap := range found.Gaps {
 		add(gap.BucketType, fmt.Sprintf("%s has lost keys since the earlier run", gap))
 	}
-	for _, name := range found.Unchecked {
-		add(name, fmt.Sprintf("bucket type %s has too many buckets to check, or its keys can't be read", name))
+	for _, d := range departures {
+		add(d.BucketType, d.Reason)
 	}
-	return doubts, nil
+	for _, name := range found.Unchecked {
+		add(name, fmt.Sprintf("bucket type %s can't be checked: the user may not read its keys, or it has too many buckets", name))
+	}
+	if len(doubts) > 0 {
+		return doubts, nil
+	}
+	return e.spreadDoubts(ctx, cluster)
 }

@@ -98,7 +98,8 @@ func (e *Evidence) bucketChecks() (checks []*bucketCheck, partial []string) {
 	return checks, partial
 }
 
-func runChecks(ctx context.Context, cluster records.BulkClient, checks []*bucketCheck) error {
+// bucketTypes returns the cluster's bucket types, by name.
+func bucketTypes(ctx context.Context, cluster records.BulkClient) (map[string]*ringdv1.BucketType, error) {
 	types := make(map[string]*ringdv1.BucketType)
 	err := cluster.Retry(ctx, func(ctx context.Context) error {
 		list, err := cluster.Client.Admin().ListBucketTypes(ctx, &ringdv1.ListBucketTypesRequest{})
@@ -107,6 +108,11 @@ func runChecks(ctx context.Context, cluster records.BulkClient, checks []*bucket
 		}
 		return err
 	})
+	return types, err
+}
+
+func runChecks(ctx context.Context, cluster records.BulkClient, checks []*bucketCheck) error {
+	types, err := bucketTypes(ctx, cluster)
 	if err != nil {
 		return err
 	}
@@ -136,9 +142,6 @@ func (c *bucketCheck) run(ctx context.Context, cluster records.BulkClient, has k
 		var isPresent bool
 		err := cluster.Retry(ctx, func(ctx context.Context) (err error) {
 			isPresent, err = has(ctx, cluster.Client, key)
-			if errors.Is(err, client.ErrDenied) && s.Context != nil {
-				isPresent, err = hasOwnValue(ctx, cluster.Client, key, s.Context)
-			}
 			return err
 		})
 		switch {

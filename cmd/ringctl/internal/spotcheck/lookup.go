@@ -34,13 +34,6 @@ func hasValue(ctx context.Context, c *client.Client, key *ringdv1.Key) (bool, er
 	return answer.GetFound(), err
 }
 
-// hasOwnValue reports whether a key still has the value whose put has returned the given context. It needs
-// only the grant to write. A member of release 0.8 refuses it as invalid.
-func hasOwnValue(ctx context.Context, c *client.Client, key *ringdv1.Key, written []byte) (bool, error) {
-	answer, err := ringdv1.NewRecordsClient(c.Conn()).Confirm(ctx, &ringdv1.ConfirmRequest{Key: key, Context: written})
-	return answer.GetFound(), err
-}
-
 func hasEntry(ctx context.Context, c *client.Client, key *ringdv1.Key) (bool, error) {
 	request := &ringdv1.FetchRequest{Key: key, R: majority(), Limit: 1, WideCounters: true}
 	for {

@@ -15,7 +15,7 @@ const (
 	// typeBytesMax bounds the samples of one bucket type, because journals are saved every second. It is
 	// enough for about 4,000 buckets.
 	typeBytesMax = 1 << 20
-	// sampleBytes is the size of a stored sample without its key and its context.
+	// sampleBytes is the size of a stored sample without its key.
 	sampleBytes = 32
 )
 
@@ -36,8 +36,6 @@ type sampledKey struct {
 	Key []byte `json:"key"`
 	// Expiry is in Unix milliseconds. It is 0 if the key does not expire.
 	Expiry int64 `json:"expiry,omitempty"`
-	// Context is that of the job's last put of the key, or nil. It lets a user who may not read check the key.
-	Context []byte `json:"context,omitempty"`
 }
 
 // outlives reports whether the expiry a is later than b. 0 is never.
@@ -57,8 +55,7 @@ func (b *bucketName) UnmarshalText(text []byte) error {
 }
 
 // Add records that the cluster has a value for a key. The expiry is in Unix milliseconds, or 0 for never.
-// written is the context of the put that has stored the value, or nil.
-func (e *Evidence) Add(k *ringdv1.Key, expiry int64, written []byte) {
+func (e *Evidence) Add(k *ringdv1.Key, expiry int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	t := e.mu.Types[k.BucketType]
@@ -69,7 +66,7 @@ func (e *Evidence) Add(k *ringdv1.Key, expiry int64, written []byte) {
 		}
 		e.mu.Types[k.BucketType] = t
 	}
-	t.add(k, expiry, written)
+	t.add(k, expiry)
 }
 
 // Forget removes the samples of a bucket type, whose keys are going to be written again.
@@ -79,13 +76,12 @@ func (e *Evidence) Forget(bucketType string) {
 	delete(e.mu.Types, bucketType)
 }
 
-func (t *typeSamples) add(k *ringdv1.Key, expiry int64, written []byte) {
+func (t *typeSamples) add(k *ringdv1.Key, expiry int64) {
 	samples := t.Buckets[bucketName{string(k.Bucket)}]
 	if i := slices.IndexFunc(samples, func(s sampledKey) bool { return bytes.Equal(s.Key, k.Key) }); i >= 0 {
 		if outlives(expiry, samples[i].Expiry) {
 			samples[i].Expiry = expiry
 		}
-		samples[i].Context = bytes.Clone(written)
 		return
 	}
 	if len(samples) == 0 && t.Bytes >= typeBytesMax {
@@ -96,13 +92,13 @@ func (t *typeSamples) add(k *ringdv1.Key, expiry int64, written []byte) {
 		t.Bytes += len(k.Bucket)
 	}
 	if len(samples) < bucketSamples {
-		t.Buckets[bucketName{string(k.Bucket)}] = append(samples, sampledKey{bytes.Clone(k.Key), expiry, bytes.Clone(written)})
+		t.Buckets[bucketName{string(k.Bucket)}] = append(samples, sampledKey{bytes.Clone(k.Key), expiry})
 		t.Bytes += sampleBytes + len(k.Key)
 		return
 	}
 	if i := firstToExpire(samples); outlives(expiry, samples[i].Expiry) {
 		t.keepFirst(bucketName{string(k.Bucket)}, samples)
-		samples[i] = sampledKey{bytes.Clone(k.Key), expiry, bytes.Clone(written)}
+		samples[i] = sampledKey{bytes.Clone(k.Key), expiry}
 	}
 }
 

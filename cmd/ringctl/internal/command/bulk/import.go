@@ -39,6 +39,7 @@ type importFlags struct {
 	retryFor           time.Duration
 	state              string
 	fromStart          bool
+	trustProgress      bool
 	errorsFile         string
 	quiet              bool
 	redisTLSDir        string
@@ -90,7 +91,8 @@ A line that can't be stored is named on stderr with the reason (--errors has all
 of them), and the others continue; the exit code is 1 then. When members are down,
 each line is tried for --retry-for; then the import stops. How far it came is
 recorded in FILE` + journalSuffix + ` (or in --state): the same command continues there,
-and tries again what failed. The record is gone when all is stored.
+and tries again what failed. The record is gone when all is stored. If the cluster may
+have lost stored keys since, import asks for --from-start or --trust-progress.
 
 An import that finds nothing to store fails, unless --allow-empty is given. Lines
 that an earlier import has stored count as stored.
@@ -129,6 +131,8 @@ seconds, per_second, complete, failures.
 	flags.StringVar(&f.state, "state", "",
 		"file that records the import's progress (default: FILE"+journalSuffix+"; none for stdin)")
 	flags.BoolVar(&f.fromStart, "from-start", false, "ignore the progress of an earlier import")
+	flags.BoolVar(&f.trustProgress, "trust-progress", false, "resume even if the cluster may lack keys that an earlier import has stored")
+	cmd.MarkFlagsMutuallyExclusive("from-start", "trust-progress")
 	flags.StringVar(&f.errorsFile, "errors", "", "write all failures to this file, as lines of JSON")
 	flags.StringVar(&f.redisTLSDir, "redis-tls-dir", "",
 		"directory with the ca.crt of a rediss:// server, and tls.crt and tls.key if it asks for them")
@@ -183,7 +187,7 @@ func runImport(ctl *cli.Session, cmd *cobra.Command, f importFlags, path string)
 	target := ctl.RecordsOf(c, f.workers, f.retryFor)
 	journal, err := openJournal(ctl, f, path, source, cluster)
 	if err == nil && journal != nil {
-		err = checkJournal(ctx, ctl, journal, target)
+		err = checkJournal(ctx, ctl, journal, target, f.trustProgress)
 	}
 	if err != nil {
 		return err
@@ -364,13 +368,9 @@ func openJournal(
 }
 
 // checkJournal checks the progress in a journal against the cluster, and says where the import begins.
-func checkJournal(ctx context.Context, ctl *cli.Session, j *importing.Journal, target records.BulkClient) error {
-	note, err := j.Check(ctx, target)
-	if err != nil {
+func checkJournal(ctx context.Context, ctl *cli.Session, j *importing.Journal, target records.BulkClient, isTrusted bool) error {
+	if err := j.Check(ctx, target, isTrusted); err != nil {
 		return err
-	}
-	if note != "" {
-		fmt.Fprintln(ctl.Err, "note:", note)
 	}
 	if n := j.Through(); n > 0 {
 		fmt.Fprintf(ctl.Err,
