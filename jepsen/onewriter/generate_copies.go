@@ -29,7 +29,7 @@ var importedLines = map[bucketKind]map[string]model.Change{
 func generateImport(q *request) func(*key) model.Effect {
 	kind, keys := q.typ.kind, q.keys[:keysImported]
 	// In these kinds, a line fails without --overwrite if its key has another value.
-	conflicts := slices.Contains([]string{"strict", "counter", "register", "flag", "map"}, string(kind))
+	conflicts := slices.Contains([]string{"strict", "last-write-wins", "counter", "register", "flag", "map"}, string(kind))
 	now := model.Span{Began: q.now(), Ended: q.now()}
 	q.generateOverwriteFlag(conflicts && slices.ContainsFunc(keys, func(k *key) bool { return k.mayShow(now, true) }))
 	q.tellLifetime()

@@ -131,6 +131,10 @@ func TestAUserWhoMayOnlyWriteResumesAnImport(t *testing.T) {
 		{admin, "bucket drop in-small --yes", 0, ""},
 		{loader, "import small --bucket in-small --from-start", 1, "20 stored"},
 		{admin, "get in-small k0", 0, "v"},
+		{admin, "bucket-type create newest --last-write-wins", 0, ""},
+		{admin, "grant --action write --bucket-type newest --to loader", 0, ""},
+		{loader, "import small --bucket-type newest --from-start", 8, "--overwrite"},
+		{loader, "import small --bucket-type newest --overwrite", 1, "20 stored"},
 	} {
 		ringctl := proctest.NewCtl(t)
 		ringctl.Dir = dir

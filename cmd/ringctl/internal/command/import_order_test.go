@@ -12,6 +12,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/internal/feature/bulk/records"
 	"github.com/ringd/ringd/internal/testing/fakecluster"
 )
 
@@ -156,4 +157,47 @@ func TestImportReadsAQuorumBeforeItOverwrites(t *testing.T) {
 	if weak.Load() > 0 {
 		t.Errorf("%d reads leave it to the bucket type how many owners they hear", weak.Load())
 	}
+}
+
+func TestImportKeepsNewerValuesUnderLastWriteWins(t *testing.T) {
+	s := startReal(t)
+	s.ok("bucket-type", "create", "newest", "--last-write-wins")
+	// The line of the key "last" goes in a batch. Lines that have expired count as read, and cost the member nothing.
+	expired := strings.ReplaceAll(numbered(4*records.GatherMin), `{"key":"`, `{"expiry":1000000000,"key":"expired `)
+	text := `{"key":"first","value":"old"}` + "\n" + expired + numbered(20) + `{"key":"last","value":"old"}`
+	args := importOf(t, "b.jsonl", text, "--bucket-type newest --workers 64")
+	expect := func(want string) {
+		t.Helper()
+		for _, key := range []string{"first", "last"} {
+			if got := s.ok("get", "b", key, "--bucket-type", "newest"); got != want {
+				t.Errorf("%s has %q, want %q", key, got, want)
+			}
+		}
+	}
+	s.ok(args...)
+	mentions(t, s.ok(args...), "22 stored, 0 failed")
+	s.ok("put", "b", "first", "new", "--bucket-type", "newest")
+	s.ok("put", "b", "last", "new", "--bucket-type", "newest")
+	code, out, errOut := s.run(args...)
+	if code != exit.Failed {
+		t.Errorf("exit code %d", code)
+	}
+	mentions(t, out+errOut, "20 stored, 2 failed", "key last: the key has another value")
+	expect("new")
+	s.ok(append(args, "--overwrite")...)
+	expect("old")
+}
+
+func TestImportUnderLastWriteWinsWithoutTheGrantToRead(t *testing.T) {
+	s := startReal(t)
+	s.ok("bucket-type", "create", "newest", "--last-write-wins")
+	s.member.setHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
+		if r.GetGet() != nil {
+			return fakecluster.Refuse(codes.PermissionDenied, "no grant")
+		}
+		return nil
+	})
+	args := importOf(t, "b.jsonl", numbered(1), "--bucket-type newest")
+	s.fails(exit.Denied, "--overwrite", args...)
+	mentions(t, s.ok(append(args, "--overwrite")...), "1 stored")
 }

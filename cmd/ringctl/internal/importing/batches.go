@@ -132,12 +132,19 @@ func batchLength(items []batchItem) int {
 func (b *batcher) send(batch []batchItem) {
 	defer clear(batch)
 	began := time.Now()
+	sent, existing := batch, []batchItem(nil)
+	if b.ctx.Err() == nil && batch[0].to.protectsNewest() {
+		sent, existing = b.splitByAbsence(batch)
+	}
 	var results []client.PutResult
-	if b.ctx.Err() == nil {
-		results = b.put(batch)
+	if b.ctx.Err() == nil && len(sent) > 0 {
+		results = b.put(sent)
 	}
 	b.window.release(len(batch), time.Since(began))
-	for i, item := range batch {
+	for _, item := range existing {
+		b.workers <- *item.Item
+	}
+	for i, item := range sent {
 		if results == nil || retry.Transient(results[i].Err) {
 			if results != nil {
 				item.unsure = unsureID(results[i].Err)
@@ -156,6 +163,22 @@ func (b *batcher) send(batch []batchItem) {
 			b.workers <- next
 		}
 	}
+}
+
+// splitByAbsence reads the keys of a batch, and separates the items whose keys are known to have no value.
+func (b *batcher) splitByAbsence(batch []batchItem) (absent, others []batchItem) {
+	keys := make([]string, len(batch))
+	for i, item := range batch {
+		keys[i] = item.Entry.Key
+	}
+	for i, result := range batch[0].to.bucket.BatchGet(b.ctx, keys, b.quorumRead(client.Head())...) {
+		if errors.Is(result.Err, client.ErrNotFound) {
+			absent = append(absent, batch[i])
+		} else {
+			others = append(others, batch[i])
+		}
+	}
+	return absent, others
 }
 
 // unsureID returns the request id of a write that has failed with err and may still be applied.

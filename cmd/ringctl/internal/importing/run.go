@@ -28,12 +28,11 @@ type Config struct {
 	BucketType, Bucket string
 	// IsBucketTypeChosen is set if the user has named BucketType. A line that names another then fails.
 	IsBucketTypeChosen bool
-	// Options apply to every put. ReadOptions apply to the reads that precede a put if Overwrite is set
-	// or the bucket type has a default TTL.
+	// Options apply to every put. ReadOptions apply to the reads that precede a put.
 	Options     []client.PutOption
 	ReadOptions []client.GetOption
 	// Overwrite makes imported values replace a key's existing values. Otherwise both are kept, as
-	// siblings.
+	// siblings, or the line fails if the bucket type has no siblings.
 	Overwrite bool
 	// Journal, if not nil, records the progress. It is saved once per Checkpoint interval, and at the
 	// end.

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -66,13 +67,19 @@ func (d destination) storeValues(ctx context.Context, e lines.Entry, unsure clie
 	// If it is refused, nothing of the line is stored.
 	slices.SortStableFunc(values, func(a, b lines.Value) int { return cmp.Compare(len(b.Data), len(a.Data)) })
 	var replaces client.Context
-	if d.config.Overwrite {
+	switch {
+	case d.protectsNewest():
+		if isStored, err := d.checkNewest(ctx, e); isStored || err != nil {
+			return len(values[0].Data), err
+		}
+	case d.bucketType.GetLastWriteWins(): // a put replaces the key's value, whatever its context
+	case d.config.Overwrite:
 		found, err := d.find(ctx, e.Key, client.Head())
 		if err != nil {
 			return 0, err
 		}
 		replaces = found.Context
-	} else if slices.ContainsFunc(values, d.expiresByDefault) {
+	case slices.ContainsFunc(values, d.expiresByDefault):
 		if values, replaces, err = d.renew(ctx, e.Key, values); err != nil {
 			return 0, err
 		}
@@ -101,6 +108,30 @@ func (d destination) storeValues(ctx context.Context, e lines.Entry, unsure clie
 		d.countSibling()
 	}
 	return bytes, nil
+}
+
+// protectsNewest reports whether a put would replace a value, because of last-write-wins, although the user
+// has not given --overwrite. The import then has to read the key first.
+func (d destination) protectsNewest() bool {
+	return d.bucketType.GetLastWriteWins() && !d.config.Overwrite
+}
+
+// checkNewest reads e's key, whose bucket type has last-write-wins, and reports whether nothing has to be
+// written. It returns errOtherValue if the key has a value that e lacks.
+func (d destination) checkNewest(ctx context.Context, e lines.Entry) (isStored bool, err error) {
+	found, err := d.find(ctx, e.Key)
+	if errors.Is(err, client.ErrDenied) {
+		return false, fmt.Errorf("with last-write-wins, an import reads each key first unless --overwrite is given: %w", err)
+	}
+	if err != nil || len(found.Siblings) == 0 || found.Siblings[0].Deleted {
+		return false, err
+	}
+	newest := found.Siblings[0]
+	i := slices.IndexFunc(e.Values, func(v lines.Value) bool { return isSameValue(newest, v) })
+	if i < 0 {
+		return false, errOtherValue
+	}
+	return !d.expiresByDefault(e.Values[i]) && !outlasts(e.Values[i], newest), nil
 }
 
 // replacesValues reports whether imported values overwrite existing ones, because of --overwrite or
@@ -171,14 +202,18 @@ func (d destination) find(
 	ctx context.Context, key string, options ...client.GetOption,
 ) (found client.Object, err error) {
 	err = d.retry(ctx, func(ctx context.Context) (err error) {
-		found, err = d.bucket.Get(ctx, key,
-			slices.Concat(d.config.ReadOptions, options, []client.GetOption{client.R(client.Quorum)})...)
+		found, err = d.bucket.Get(ctx, key, d.quorumRead(options...)...)
 		if errors.Is(err, client.ErrNotFound) {
 			err = nil
 		}
 		return err
 	})
 	return found, err
+}
+
+// quorumRead returns the given options together with those of every read that precedes a put.
+func (im *importer) quorumRead(options ...client.GetOption) []client.GetOption {
+	return slices.Concat(im.config.ReadOptions, options, []client.GetOption{client.R(client.Quorum)})
 }
 
 // renew prepares a repeated import of a key so that the default TTL restarts; members would ignore

@@ -79,8 +79,9 @@ rewritten with each import, and their TTL starts again. That also costs a read o
 each key. If the key has other values as well, the line's values that are stored
 already keep their expiry.
 
-A key of a strict bucket type has no siblings. If it has a different value, the line
-fails unless --overwrite is given. A line with several values fails too.
+Strict keys and keys with last-write-wins have no siblings. If such a key has a
+different value, the line fails unless --overwrite is given. A line with several
+values fails for a strict key.
 
 Lines of data types add their elements to sets and HyperLogLogs. A counter, register
 or flag gets the line's value if it has none, or with --overwrite. So no count is
