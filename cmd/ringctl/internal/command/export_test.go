@@ -57,7 +57,7 @@ func TestExportLeavesNothingHalfDone(t *testing.T) {
 	if _, _, errOut := s.run("export", "--bucket", "b", out, "--resume"); !strings.Contains(errOut, "no unfinished export") {
 		t.Errorf("--resume without anything to resume:\n%s", errOut)
 	}
-	s.ok("export", "--bucket", "nothing", out)
+	s.ok("export", "--bucket", "nothing", out, "--allow-empty")
 	if src, err := os.ReadFile(out); err != nil || len(src) != 0 {
 		t.Errorf("%v: an empty bucket gave %q", err, src)
 	}
@@ -120,5 +120,21 @@ func TestExportSaysWhatItFound(t *testing.T) {
 	})
 	if code, _, errOut := s.run("export", "--bucket", "b"); code != exit.Denied || strings.Contains(errOut, "export again") {
 		t.Errorf("a denied export: exit code %d\n%s", code, errOut)
+	}
+}
+
+func TestAnExportOfNothingReplacesNoFile(t *testing.T) {
+	s := startReal(t)
+	s.ok("put", "b", "k", "v")
+	for _, name := range []string{"b.jsonl", "b.jsonl.gz", "b.csv"} {
+		dir := t.TempDir()
+		path := filepath.Join(dir, name)
+		s.ok("export", "--bucket", "misspelled", path)
+		s.ok("export", "--bucket", "b", path)
+		good := readFile(t, path)
+		s.fails(exit.Failed, "--allow-empty", "export", "--bucket", "misspelled", path)
+		if entries, err := os.ReadDir(dir); len(entries) != 1 || readFile(t, path) != good {
+			t.Errorf("%s has %q, and its directory %v, %v", name, readFile(t, path), entries, err)
+		}
 	}
 }

@@ -24,8 +24,8 @@ const DefaultCheckpoint = 5 * time.Second
 
 // Config configures an export.
 type Config struct {
-	// Scan, if set, selects the records to export. All other fields except Checkpoint and Progress are
-	// then ignored.
+	// Scan, if set, selects the records to export. All other fields except AllowEmpty, Checkpoint and
+	// Progress are then ignored.
 	Scan   *ScanConfig
 	Bucket *client.Bucket
 	// BucketScan, if set, allows scans of Bucket. They ignore ReadOptions and ListOptions.
@@ -41,6 +41,8 @@ type Config struct {
 	// set if the bucket type has a default expiry, which such values would otherwise get when they
 	// are imported.
 	Never bool
+	// AllowEmpty lets an export without lines replace a file that has content.
+	AllowEmpty bool
 	// Checkpoint is the least time between two checkpoints. With 0, there is one after each page.
 	Checkpoint time.Duration
 	// Progress counts what was written. It may be nil.

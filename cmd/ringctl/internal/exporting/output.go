@@ -229,5 +229,17 @@ func (o *Output) Abandon() error {
 	return err
 }
 
+// replacesContent reports whether Finish would replace a file that is not empty.
+func (o *Output) replacesContent() bool {
+	info, err := os.Stat(o.path)
+	return err == nil && info.Size() > 0
+}
+
+// discard is like Abandon, but leaves nothing to resume.
+func (o *Output) discard() error {
+	o.saved = false
+	return errors.Join(o.removeState(), o.Abandon())
+}
+
 // Resumable reports whether a later run can resume the export after Abandon.
 func (o *Output) Resumable() bool { return o.saved }

@@ -17,6 +17,9 @@ import (
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
+// ErrEmpty means that an export without lines has left an existing file as it was.
+var ErrEmpty = errors.New("it has found no keys, and would empty the existing file")
+
 type readResult struct {
 	object client.Object
 	err    error
@@ -63,6 +66,9 @@ func Run(ctx context.Context, o *Output, config Config) Report {
 
 // finish ends an export that has read all keys.
 func (ex *exporter) finish(ctx context.Context) (err error) {
+	if ex.report.Keys == 0 && !ex.config.AllowEmpty && ex.out.replacesContent() {
+		return errors.Join(ErrEmpty, ex.out.discard())
+	}
 	if ex.out.delimiter == 0 {
 		return ex.out.Finish()
 	}

@@ -32,6 +32,7 @@ type exportFlags struct {
 	format             string
 	read               cli.ReadFlags
 	all, resume        bool
+	allowEmpty         bool
 	workers            int
 	retryFor           time.Duration
 	quiet              bool
@@ -89,6 +90,7 @@ where the lines go to stdout.`,
 	cmd.MarkFlagsMutuallyExclusive("all", "bucket")
 	flags.StringVar(&f.format, "format", "", "jsonl, csv or tsv (default: as the name of FILE says, or else jsonl)")
 	f.read.Define(cmd)
+	flags.BoolVar(&f.allowEmpty, "allow-empty", false, "replace an existing FILE even if there is nothing to export")
 	flags.BoolVar(&f.resume, "resume", false, "resume an export to FILE that was interrupted")
 	flags.IntVar(&f.workers, "workers", exporting.DefaultWorkers,
 		"keys read concurrently, each of which may take 16 MiB of memory")
@@ -171,7 +173,7 @@ func runExport(ctl *cli.Session, cmd *cobra.Command, f exportFlags, path string)
 	config := exporting.Config{
 		Scan: scan, Bucket: c.BucketType(f.bucketType).Bucket(f.bucket), ReadOptions: f.read.Options(cmd),
 		Workers: f.workers, RetryPolicy: retry.Policy{RetryFor: f.retryFor}, Checkpoint: exporting.DefaultCheckpoint,
-		Never: bucketType.GetDefaultTtl().AsDuration() > 0, BucketScan: bucketScan,
+		Never: bucketType.GetDefaultTtl().AsDuration() > 0, BucketScan: bucketScan, AllowEmpty: f.allowEmpty,
 	}
 	if f.read.R.Given {
 		config.ListOptions = []client.ListOption{client.R(f.read.R.Value)}
@@ -182,7 +184,8 @@ func runExport(ctl *cli.Session, cmd *cobra.Command, f exportFlags, path string)
 	}
 	report := exporting.Run(ctx, out, config)
 	config.Progress.Close()
-	if !f.all && report.Stopped == nil && report.Counts == (exporting.Counts{}) {
+	hasReadAll := report.Stopped == nil || errors.Is(report.Stopped, exporting.ErrEmpty)
+	if !f.all && hasReadAll && report.Counts == (exporting.Counts{}) {
 		ctl.Note(fmt.Sprintf("bucket %q of type %s has no keys: check --bucket and --bucket-type",
 			f.bucket, bucketType.GetName()))
 		ctl.ExplainBucket(ctx, c, f.bucketType, f.bucket)
@@ -273,9 +276,12 @@ func reportExport(ctl *cli.Session, w io.Writer, bucket, unit string, r exportin
 		return err
 	}
 	again := "export again"
-	if resumable {
+	switch {
+	case resumable:
 		again = "--resume continues it"
-	} else if errors.Is(r.Stopped, client.ErrDenied) {
+	case errors.Is(r.Stopped, exporting.ErrEmpty):
+		again = "give --allow-empty if that is expected"
+	case errors.Is(r.Stopped, client.ErrDenied):
 		again = "" // the error already names the missing grant
 	}
 	switch {
