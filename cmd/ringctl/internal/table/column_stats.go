@@ -17,6 +17,8 @@ type columnStats struct {
 	// The field marked is the first number that contains a point or a comma. The field doubtful is the
 	// first in which that character could separate either decimals or thousands, as in 1.234.
 	marked, doubtful exampleCell
+	// respelled is the first number that has a plainer spelling, such as 1.10 or 1e3.
+	respelled exampleCell
 	// rounded is the first cell that looks like an id that a spreadsheet has rounded.
 	rounded exampleCell
 	// point and comma are the first cells that imply a decimal point and a decimal comma.
@@ -59,6 +61,9 @@ func (s *columnStats) add(line int64, cell string) {
 	}
 	s.numbers++
 	s.notations = fitting
+	if !fitting[0].isPlainest(cell) {
+		s.respelled.keepFirst(line, cell)
+	}
 	if !strings.ContainsAny(cell, ".,") {
 		return
 	}

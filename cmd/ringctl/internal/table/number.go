@@ -70,6 +70,14 @@ func (n numberFormat) number(cell string) (number string, ok bool) {
 	return cell, isNumber(cell)
 }
 
+// isPlainest reports whether cell, a number in format n, has no exponent, no thousands separators and no
+// needless zero or sign. Different cells for which it holds are different numbers.
+func (n numberFormat) isPlainest(cell string) bool {
+	whole, fraction, _ := strings.Cut(strings.TrimPrefix(cell, "-"), n.decimal)
+	hasOnlyDigits := strings.Trim(whole, "0123456789") == "" && strings.Trim(fraction, "0123456789") == ""
+	return hasOnlyDigits && !strings.HasSuffix(fraction, "0") && cell != "-0"
+}
+
 // isNumber reports whether text is a number in JSON.
 func isNumber(text string) bool {
 	if text == "" {

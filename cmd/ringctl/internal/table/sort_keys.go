@@ -24,10 +24,18 @@ func (t *Table) isOrderedNumber(n int) bool {
 // checkSortKey returns an error if the order of the keys depends on whether column c, a part of the key
 // other than the first, has numbers or texts, and its cells leave that open.
 func (t *Table) checkSortKey(c *column) error {
+	var doubt exampleCell
+	switch {
+	case c.chosen:
+	case c.kind == kindNumber:
+		doubt = c.stats.respelled // as numbers, 1.1 and 1.10 would be one key
+	case c.stats.mostlyNumbers():
+		doubt = c.stats.other
+	}
 	switch isOrdered := t.options.KeyForm("").IsOrdered; {
-	case isOrdered && !c.chosen && c.stats.other.found() && c.stats.mostlyNumbers():
-		return errorAt(c.stats.other.line, "column %[1]q may sort as numbers or as texts, because of %[2]s: give --column %[1]s:number or --column %[1]s:text",
-			c.name, c.stats.other.quoted)
+	case isOrdered && doubt.found():
+		return errorAt(doubt.line, "column %[1]q may sort as numbers or as texts, because of %[2]s: give --column %[1]s:number or --column %[1]s:text",
+			c.name, doubt.quoted)
 	case !isOrdered && t.options.SortKeys == "" && c.kind == kindNumber:
 		t.notef("in the keys, column %q sorts as text, with 10 before 9: --sort-keys ordered keeps the order of numbers", c.name)
 	}
