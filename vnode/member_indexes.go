@@ -45,7 +45,9 @@ func (x *Executor) sweepIndexes() (replica.WorkAnswer, error) {
 }
 
 // HasUnusedIndexEntries reports whether replica.SweepIndexes has work to do in a member's store.
-func HasUnusedIndexEntries(engine storage.Reader) (bool, error) { return memberindex.NeedsSweep(engine) }
+func HasUnusedIndexEntries(engine storage.Reader) (bool, error) {
+	return memberindex.NeedsSweep(engine)
+}
 
 // sweepTask is the task that reads a page for sweepIndexes.
 type sweepTask struct {

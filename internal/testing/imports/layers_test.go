@@ -23,7 +23,7 @@ var (
 	everything = slices.Concat(serving, []string{"callers", "monitor", "entity"})
 )
 
-// layers is the layout that docs/design.md shows. It binds all code but tests.
+// layers is the layout that CONTRIBUTING.md shows. It binds all code but tests.
 var layers = []layer{
 	{"base", []string{"internal/base/..."}, nil},
 	{"values", []string{"ring/...", "replica/...", "api/ringd/v1"}, []string{"internal/base/sortkey"}},
