@@ -33,11 +33,14 @@ func (t BucketType) Sweep(k Key, seen causal.Vector) Write {
 	}
 }
 
-// SweepSibling returns the write that deletes one expired sibling of k, and leaves the others. The key
-// must be of a bucket type that shows its siblings.
-func SweepSibling(k Key, expired causal.Dot) Write {
-	return Write{Key: k, Delete: true, Context: causal.Context{Own: causal.Vector{causal.Entry(expired)}}, Expiry: sweptExpiry}
+// SweepSibling returns the write that deletes one sibling of k that no read shows, and leaves the others.
+// With last-write-wins, its tombstone loses against all other siblings.
+func SweepSibling(k Key, hidden causal.Dot) Write {
+	return Write{Key: k, Delete: true, Context: causal.Context{Own: causal.Vector{causal.Entry(hidden)}}, Expiry: sweptExpiry}
 }
 
 // IsSweep reports whether w is a deletion that [BucketType.Sweep] or [SweepSibling] returned.
 func (w *Write) IsSweep() bool { return w.Delete && w.Expiry == sweptExpiry }
+
+// IsSiblingSweep reports whether w is a deletion that [SweepSibling] returned.
+func (w *Write) IsSiblingSweep() bool { return w.IsSweep() && len(w.Context.Own) > 0 }

@@ -38,6 +38,9 @@ const (
 	CapabilityHandlerIDs = release09
 	// CapabilityOrphans means that a member answers replica.FindStrays, and that its salvage heeds marks.
 	CapabilityOrphans = release09
+	// CapabilitySweepsLosers means that a member keeps the winner of last-write-wins when it coordinates
+	// a replica.SweepSibling.
+	CapabilitySweepsLosers = release09
 	// CapabilityTrimTrees means that a member answers replica.TrimTrees.
 	CapabilityTrimTrees = release09
 	// capabilityWindowRaises means that a member can read State.WindowRaises and Command.WindowRaisedAt.

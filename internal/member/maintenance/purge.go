@@ -47,7 +47,7 @@ func (mr *Runner) PreparePurge(ctx context.Context) (upTo time.Time, unreached [
 		}
 		return err
 	}
-	sweepSiblings := func(ctx context.Context) error { return mr.sweepSiblings(ctx, now) }
+	sweepSiblings := func(ctx context.Context) error { return mr.sweepSiblings(ctx, now, len(unreached) == 0) }
 	// A partial purge is repeated, so it may leave the expired values whose deletion needs an unreached member.
 	ifPossible := func(step func(context.Context) error) func(context.Context) error {
 		return func(ctx context.Context) error {
@@ -166,28 +166,73 @@ func (mr *Runner) sweep(ctx context.Context) (time.Time, error) {
 	}
 }
 
-// sweepSiblings deletes the expired siblings of keys that have other values. No index lists them, so it
-// reads the keys of all bucket types with siblings.
-func (mr *Runner) sweepSiblings(ctx context.Context, by time.Time) error {
+// sweepSiblings deletes the expired siblings of keys that have other values, and the losers of
+// last-write-wins. No index lists them, so it reads the keys of all bucket types with siblings.
+//
+// Losers stay unless the member has all writes up to the given time: if the first attempt of a retried
+// winner is missing, a loser may yet win.
+func (mr *Runner) sweepSiblings(ctx context.Context, by time.Time, hasAllWrites bool) error {
 	clusterState := mr.node.State()
 	for _, t := range clusterState.BucketTypes {
-		if t.Linearizable || t.LastWriteWins || t.Data.Kind != crdt.None || t.Name == state.RedisPagesType {
+		sweepsLosers := hasAllWrites && clusterState.Has(state.CapabilitySweepsLosers) && !onlyReceives(clusterState, t.Name)
+		if t.Linearizable || t.Data.Kind != crdt.None || t.Name == state.RedisPagesType || (t.LastWriteWins && !sweepsLosers) {
 			continue
+		}
+		hidden := func(o causal.Object) []causal.Sibling { return expiredValues(o, by) }
+		if t.LastWriteWins {
+			hidden = func(o causal.Object) []causal.Sibling { return losingValues(o, by) }
 		}
 		for _, p := range allPartitions(clusterState) {
 			if !clusterState.Ring.IsOwner(p, t.N, mr.self) {
 				continue
 			}
 			lower, upper := storage.TypeRange(uint32(p), []byte(t.Name))
-			if err := mr.sweepSiblingsIn(ctx, lower, upper, by); err != nil {
-				return fmt.Errorf("deleting the expired siblings of partition %d: %w", p, err)
+			if err := mr.sweepSiblingsIn(ctx, lower, upper, hidden); err != nil {
+				return fmt.Errorf("deleting the expired or overwritten siblings of partition %d: %w", p, err)
 			}
 		}
 	}
 	return nil
 }
 
-func (mr *Runner) sweepSiblingsIn(ctx context.Context, lower, upper []byte, by time.Time) error {
+// onlyReceives reports whether a link brings the keys of a bucket type, and takes none back. The source's
+// purge then deletes the losers for both sites. A deletion at this site would make the two differ.
+func onlyReceives(clusterState *state.State, bucketType string) bool {
+	for _, l := range clusterState.Links {
+		if d := l.Types[bucketType].Direction; d.Receives && !d.Sends {
+			return true
+		}
+	}
+	return false
+}
+
+// expiredValues returns the values of o that have expired by the given time.
+func expiredValues(o causal.Object, by time.Time) []causal.Sibling {
+	return slices.DeleteFunc(o.Siblings, func(s causal.Sibling) bool { return s.Tombstone || !s.Expired(by.UnixMilli()) })
+}
+
+// losingValues returns the values of o that have lost, by last-write-wins, against a write up to the given
+// time. The newest come first, because a retry might win once its first attempt is gone.
+func losingValues(o causal.Object, by time.Time) []causal.Sibling {
+	if len(o.Siblings) < 2 {
+		return nil
+	}
+	winner := causal.Fold(o, causal.FoldOptions{LastWriteWins: true}).Siblings[0]
+	if winner.Time.Time().After(by) {
+		return nil
+	}
+	losers := slices.DeleteFunc(o.Siblings, func(s causal.Sibling) bool {
+		// The deletion of one attempt of an exactly-once write would void the others.
+		isWinner := s.Dot == winner.Dot || (s.Request == winner.Request && s.Request != causal.RequestID{})
+		return s.Tombstone || isWinner
+	})
+	slices.SortFunc(losers, func(a, b causal.Sibling) int { return cmp.Compare(b.Time, a.Time) })
+	return losers
+}
+
+// sweepSiblingsIn deletes the siblings that hidden returns for the objects in a range of the store, in
+// that order. The function may modify its argument.
+func (mr *Runner) sweepSiblingsIn(ctx context.Context, lower, upper []byte, hidden func(causal.Object) []causal.Sibling) error {
 	for lower != nil && ctx.Err() == nil {
 		var deletions []replica.Write
 		var next []byte
@@ -199,10 +244,7 @@ func (mr *Runner) sweepSiblingsIn(ctx context.Context, lower, upper []byte, by t
 			}
 			size += len(key) + len(record)
 			o, _ := causal.DecodeObject(record) // a scrub restores the corrupt records
-			for _, s := range o.Siblings {
-				if s.Tombstone || !s.Expired(by.UnixMilli()) {
-					continue
-				}
+			for _, s := range hidden(o) {
 				if k, err := storage.ParseDataKey(key); err == nil {
 					name := replica.Key{Type: string(k.BucketType), Bucket: string(k.Bucket), Key: string(k.Key)}
 					deletions = append(deletions, replica.SweepSibling(name, s.Dot))

@@ -1,6 +1,7 @@
 package lifecycle_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"github.com/ringd/ringd/internal/testing/membertest"
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/replica/causal"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 )
@@ -57,6 +59,67 @@ func TestPurgeFailsWhileAnotherMemberKeepsHints(t *testing.T) {
 		_, _, err := c.Members[0].Maintenance.PreparePurge(t.Context())
 		return err != nil && strings.Contains(err.Error(), "hints of member b: hinted handoff")
 	})
+}
+
+func TestPurgeErasesTheLosersOfLastWriteWins(t *testing.T) {
+	t.Parallel()
+	c := membertest.StartCluster(t, 2)
+	a := c.Members[0]
+	newest := replica.NewBucketType("newest", 2)
+	newest.LastWriteWins = true
+	c.Create(t, newest)
+	write := func(value string, at causal.HLC, request byte) causal.Sibling {
+		return causal.Sibling{Value: []byte(value), ValueSize: len(value), Time: at, Request: causal.RequestID{15: request}}
+	}
+	once := func(s causal.Sibling) causal.Sibling {
+		s.Once = true
+		return s
+	}
+	deletion := causal.Sibling{Tombstone: true, Time: 2}
+	cases := map[string]struct {
+		siblings []causal.Sibling
+		want     string
+	}{
+		"overwritten":    {[]causal.Sibling{write("old", 1, 1), write("new", 3, 2), write("older", 2, 3)}, "new"},
+		"deleted":        {[]causal.Sibling{write("old", 1, 1), deletion}, ""},
+		"written again":  {[]causal.Sibling{write("new", 3, 1), deletion}, "new"},
+		"retried loser":  {[]causal.Sibling{write("old", 1, 1), write("new", 2, 2), write("old", 3, 1)}, "new"},
+		"retried winner": {[]causal.Sibling{write("old", 1, 1), once(write("new", 2, 2)), once(write("new", 3, 2))}, "new"},
+	}
+	keyOf := func(name string) replica.Key { return replica.Key{Type: newest.Name, Bucket: "b", Key: name} }
+	for name, concurrent := range cases {
+		var o causal.Object
+		for i, s := range concurrent.siblings {
+			s.Dot = causal.Dot{Actor: causal.Actor(i + 1), Counter: 1}
+			o = causal.Write(o, causal.Context{}, s)
+		}
+		store := replica.Store{Key: keyOf(name), Object: causal.AppendObject(nil, o)}
+		for _, m := range c.Members {
+			expect.NoError(t, membertest.FailureOf(membertest.Ask(t, m, m, m.State().Partition(store.Key), store)))
+		}
+	}
+	for _, m := range c.Members {
+		wait.Limits{Attempt: wait.Within}.For(t, "a purge that reaches all members", func(ctx context.Context) error {
+			_, unreached, err := m.Maintenance.PreparePurge(ctx)
+			if err == nil && len(unreached) > 0 {
+				return replica.Errorf(replica.KindUnavailable, "%q can't be reached", unreached)
+			}
+			return err
+		})
+	}
+	for name, concurrent := range cases {
+		k := keyOf(name)
+		shown := newest.Shown(membertest.Get(t, a, k), time.Now().UnixMilli())
+		var got string
+		if shown.Live() {
+			got = string(shown.Siblings[0].Value)
+		}
+		expect.Equal(t, "the value of "+name, got, concurrent.want)
+		for _, m := range c.Members {
+			record, _ := m.Store.Engine().Get(membertest.DataKey(m.State().Partition(k), k)) // a deleted key may be gone
+			expect.Equal(t, name+" keeps a loser", bytes.Contains(record, []byte("old")), false)
+		}
+	}
 }
 
 // Data that is on its way to a member gets no deletions.

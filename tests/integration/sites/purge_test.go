@@ -60,3 +60,27 @@ func TestPurgeOfTheReceiverLeavesTheSitesEqual(t *testing.T) {
 		t.Errorf("the verdict is %v", verdict)
 	}
 }
+
+func TestPurgeOfALoserLeavesTheSitesEqual(t *testing.T) {
+	t.Parallel()
+	east, west := startSite(t, "east", 1, 8), startSite(t, "west", 1, 8)
+	east.create(plain("carts"))
+	east.put("carts", "k", "loser")
+	east.put("carts", "k", "winner")
+	update := &ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "carts", LastWriteWins: new(true)}}
+	_, err := ringdv1.NewAdminClient(east.conn()).UpdateBucketType(t.Context(), update)
+	must(t, err)
+	request := west.request(east, "carts")
+	request.Direction = pull
+	must(t, west.tryLink(request))
+	west.awaitValues("carts", "k", "winner")
+	written := time.Now()
+	for _, s := range []*testSite{west, east} {
+		s.await("a purge after the writes", "true", func() (any, error) { return s.purge().After(written), nil })
+		west.await("the keys that differ", "0", func() (any, error) {
+			verdict, err := west.verify(east, "carts")
+			return verdict.GetDiffering() + verdict.GetChanging(), err
+		})
+		west.awaitValues("carts", "k", "winner")
+	}
+}
