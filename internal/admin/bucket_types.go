@@ -118,13 +118,30 @@ func (s *Admin) UpdateBucketType(
 		}
 		t.Everywhere = t.Everywhere || r.GetBucketType().GetEverywhere()
 		t.Linearizable = t.Linearizable || r.GetBucketType().GetStrict()
-		return dryRun(clusterState, state.Command{UpdateBucketType: &t, TypeWas: &was})
+		update, err := dryRun(clusterState, state.Command{UpdateBucketType: &t, TypeWas: &was})
+		return update, cmp.Or(err, checkResolutionChange(was, t))
 	})
 	if err != nil {
 		return nil, grpcfront.StatusOf(err)
 	}
 	s.backend.Spread()
 	return &ringdv1.UpdateBucketTypeResponse{BucketType: typeTo(t)}, nil
+}
+
+// checkResolutionChange returns an error if an update from was to t must not change how the type
+// resolves conflicts. Stored keys have all their siblings, so such a change alters what reads show.
+// The cluster state does not check this, because the raft log of release 0.8 may have such updates.
+func checkResolutionChange(was, t replica.BucketType) error {
+	if was.LastWriteWins && !t.LastWriteWins {
+		return replica.Invalid("last_write_wins",
+			"can't be switched off, because overwritten and deleted values of bucket type %q would come back: make another type", t.Name)
+	}
+	isChanged := t.LastWriteWins != was.LastWriteWins || t.Data.DisableWins != was.Data.DisableWins
+	if isChanged && was.Feed.IsOn() && t.Feed.IsOn() {
+		return replica.Errorf(replica.KindPrecondition,
+			"another conflict resolution changes values of bucket type %q, and its feed would not report that: switch the feed off first", t.Name)
+	}
+	return nil
 }
 
 // dryRun applies c to a copy of the cluster state, and returns c and the resulting error. This

@@ -29,7 +29,6 @@ func TestBucketTypeOptions(t *testing.T) {
 		"timeout{seconds:1}":      func(b *typ) { b.Time = time.Second },
 		"default_ttl{seconds:60}": func(b *typ) { b.DefaultTTL = time.Minute },
 		"repair_blocking:true":    func(b *typ) { b.RepairBlocking = true },
-		"last_write_wins:true":    func(b *typ) { b.LastWriteWins = true },
 		"request_rate:9":          func(b *typ) { b.RequestRate = 9 },
 	} {
 		a, want := newAgreed(t), replica.NewBucketType("t", 3)
@@ -69,6 +68,7 @@ func TestFixedBucketTypeOptions(t *testing.T) {
 		{"n:2", "", "n:3"},
 		{"", "n:3", "everywhere:true"},
 		{"everywhere:true", "", "n:2"},
+		{"last_write_wins:true", "", "last_write_wins:false"},
 		{"data:DATA_KIND_FLAG disable_wins:true", "", "data:DATA_KIND_MAP"},
 		{"data:DATA_KIND_SET", "", "data:258"},
 		{"data:DATA_KIND_HYPER_LOG_LOG", fmt.Sprint("precision:", crdt.PrecisionDefault), "precision:10"},
@@ -82,6 +82,22 @@ func TestFixedBucketTypeOptions(t *testing.T) {
 		equal(t, c.refused, status.Code(err), codes.InvalidArgument)
 		wantMessage(t, must(NewAdmin(a).DescribeBucketType(t.Context(), &ringdv1.DescribeBucketTypeRequest{Name: "t"})).BucketType, want.String())
 		wantMessage(t, must(NewAdmin(a).ListBucketTypes(t.Context(), nil)), fmt.Sprintf(`bucket_types[{name:"default" %s},{%v}]`, defaultOptions, want))
+	}
+}
+
+// These options change what stored keys read as, and no write tells the readers of a feed.
+func TestConflictResolutionChangesOnlyWithoutAFeed(t *testing.T) {
+	const feed, noFeed = " feed_retention{seconds:60}", " feed_retention{}"
+	for create, change := range map[string]string{"": "last_write_wins:true", "data:DATA_KIND_FLAG": "disable_wins:true"} {
+		a := newAgreed(t)
+		want := must(createType(t, a, create+feed))
+		_, err := changeType(t, a, change)
+		equal(t, change+" with a feed", status.Code(err), codes.FailedPrecondition)
+		wantMessage(t, must(changeType(t, a, "")), want.String())
+		must(changeType(t, a, change+noFeed))
+		must(changeType(t, a, feed))
+		proto.Merge(want, message[ringdv1.BucketType](change))
+		wantMessage(t, must(changeType(t, a, change)), want.String())
 	}
 }
 
