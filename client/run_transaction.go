@@ -1,9 +1,13 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/base64"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -45,7 +49,7 @@ func (c *Client) RunTransaction(ctx context.Context, f func(*Tx) error) error {
 }
 
 // The idempotency keys of committed transactions are keys in the bucket onceBucket. The libraries for
-// Python and TypeScript use the same bucket and TTL.
+// Python and TypeScript use the same bucket, values and TTL.
 const (
 	onceBucket = "ringd-transactions"
 	onceTTL    = 24 * time.Hour
@@ -55,9 +59,9 @@ const (
 // most one commits within 24 hours. The others write nothing, and report isRepeat. They may still call
 // f: ignore what it has computed. After [ErrUnknown], call RunTransactionOnce again.
 //
-// The transaction stores the idempotency key as one more key, in the bucket "ringd-transactions" of the
-// bucket type that f uses first. So f must always begin with the same type, and the user needs grants to
-// read and write that bucket.
+// f must always begin with the same key. If a transaction that began with another key of that bucket type
+// has used the idempotency key, the error is [ErrInvalid]. The transaction stores the idempotency key in
+// the type's bucket "ringd-transactions", so the user needs grants to read and write that bucket.
 func (c *Client) RunTransactionOnce(
 	ctx context.Context, idempotencyKey string, f func(*Tx) error,
 ) (isRepeat bool, err error) {
@@ -66,21 +70,25 @@ func (c *Client) RunTransactionOnce(
 	}
 	err = c.RunTransaction(ctx, func(tx *Tx) error {
 		own := f(tx)
-		if tx.firstType == "" {
+		if tx.first == (objectKey{}) {
 			return own
 		}
 		// Read after f, and even if f has failed: the cause may be what the earlier call has written.
-		used := &Bucket{bucketType: tx.firstType, name: onceBucket}
+		used := &Bucket{bucketType: tx.first.bucketType, name: onceBucket}
 		found, err := tx.GetAll(used, idempotencyKey)
 		if err != nil {
 			return err
 		}
-		if isRepeat = found[0].Version != 0; isRepeat {
-			tx.failure = errRepeat // which needs no check of the other reads
+		mark := onceMark(tx.first)
+		if earlier := found[0].Siblings; len(earlier) > 0 {
+			// A failure needs no check of the other reads.
+			tx.failure = invalid("idempotency_key",
+				"belongs to another transaction, which began with another bucket or key: give each transaction its own")
+			isRepeat = bytes.Equal(earlier[0].Value, mark)
 			return nil
 		}
 		if len(tx.writes) > 0 {
-			tx.Put(used, idempotencyKey, []byte("true"), WithTTL(onceTTL))
+			tx.Put(used, idempotencyKey, mark, WithTTL(onceTTL))
 		}
 		return own
 	})
@@ -90,8 +98,13 @@ func (c *Client) RunTransactionOnce(
 	return false, err
 }
 
-// errRepeat ends a transaction whose idempotency key was used before.
-var errRepeat = errors.New("an earlier call has committed")
+// onceMark returns the value that is stored under an idempotency key, which identifies the first key of
+// the transaction. It is a hash, because users without grants on that key may read it.
+func onceMark(first objectKey) []byte {
+	encode := base64.StdEncoding.EncodeToString
+	name := encode([]byte(first.bucket)) + " " + encode([]byte(first.key))
+	return fmt.Appendf(nil, `"%x"`, sha256.Sum256([]byte(name)))
+}
 
 // Tx is the transaction that [Client.RunTransaction] passes to its function. It is valid only
 // during that call, and is not safe for concurrent use.
@@ -106,8 +119,8 @@ type Tx struct {
 	writes []Operation
 	// patched has the results that the commit fills in, one for each patch with ReturnBody.
 	patched []*Patched
-	// firstType is the bucket type of the first key that was read or written.
-	firstType string
+	// first is the first key that was read or written.
+	first objectKey
 	// fetches counts the read requests sent so far. Each request reads a consistent snapshot of its
 	// keys.
 	fetches int
@@ -135,7 +148,7 @@ func (tx *Tx) GetAll(b *Bucket, keys ...string) ([]Object, error) {
 	var missing []Operation
 	for _, key := range keys {
 		get := b.GetOp(key)
-		tx.firstType = cmp.Or(tx.firstType, get.key.bucketType)
+		tx.first = cmp.Or(tx.first, get.key)
 		if i := indexOfKey(tx.writes, get.key); i >= 0 && tx.writes[i].isPatch() {
 			tx.refuse("a transaction can't read a key that it has patched: patch with ReturnBody")
 		}
@@ -244,7 +257,7 @@ func afterWrite(earlier Operation) PutOption {
 func (tx *Tx) Delete(b *Bucket, key string) { tx.write(b.DeleteOp(key)) }
 
 func (tx *Tx) write(op Operation) {
-	tx.firstType = cmp.Or(tx.firstType, op.key.bucketType)
+	tx.first = cmp.Or(tx.first, op.key)
 	switch i := indexOfKey(tx.writes, op.key); {
 	case i < 0:
 		tx.writes = append(tx.writes, op)

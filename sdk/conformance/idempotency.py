@@ -233,6 +233,21 @@ class Idempotency(Case):
         self.assertIsNone(self.db.transaction(pay, idempotency_key=second))
         self.assertRaises(LookupError, self.db.transaction, pay, idempotency_key=third)
 
+    def test_another_transaction_is_no_repeat(self) -> None:
+        shop, other = (self.db.bucket(name, type="strict") for name in ("shop", self.name))
+        self.db.transaction(lambda tx: tx.put(shop, "ü?", 1), idempotency_key=self.name)
+        self.db.transaction(lambda tx: tx.put(shop, "ü?", (tx.get(shop, "ü?") or 0) + 1), idempotency_key=self.name)
+
+        def fail(tx: Any) -> None:
+            raise LookupError(tx.get(other, "k"))
+
+        for function in lambda tx: tx.put(other, "ü?", 2), lambda tx: tx.put(shop, self.name, 2), fail:
+            with self.assertRaisesRegex(ringd.InvalidRequest, "another transaction"):
+                self.db.transaction(function, idempotency_key=self.name)
+        self.assertEqual((shop.get("ü?"), shop.get(self.name), other.get("ü?")), (1, None, None))
+        stored = self.db.bucket("ringd-transactions", type="strict").get(self.name)
+        self.assertEqual(stored, "bce0b20244f66193236f36a98f6028b9e78473d0e25df8215ae6ef0d4c306615")  # as in the Go client
+
     def test_transaction_returns_what_its_patch_has_made(self) -> None:
         bucket = self.bucket("strict")
         bucket.put_many([("a", 10), ("b", 20), ("c", 30)])

@@ -88,6 +88,19 @@ func (b bank) testFunctionOnce(t *testing.T) {
 		t.Error("only the call after the commit is a repeat")
 	}
 
+	// Another transaction can't pass for a repeat, even if it fails.
+	other := b.BucketType("bank").Bucket(t.Name() + " of another tenant")
+	for _, f := range []func(*client.Tx) error{
+		func(tx *client.Tx) error { return tx.Update(other, "stock", []byte("1")) },
+		func(tx *client.Tx) error { tx.Put(in, "refund", []byte("1")); return nil },
+		func(tx *client.Tx) error { _, err := tx.Get(other, "stock"); return err },
+	} {
+		_, err = b.RunTransactionOnce(ctx, "sale", f)
+		wantError(t, err, client.ErrInvalid, "another transaction")
+	}
+	_, err = in.Get(ctx, "refund")
+	wantError(t, err, client.ErrNotFound, "")
+
 	// The second call commits while the first one is running.
 	need(in.Put(ctx, "n", []byte("0")))(t)
 	count := func(tx *client.Tx) error {
@@ -95,11 +108,20 @@ func (b bank) testFunctionOnce(t *testing.T) {
 		return nil
 	}
 	isRepeat := need(b.RunTransactionOnce(ctx, "count", func(tx *client.Tx) error {
+		err := count(tx)
 		_, _ = tx.Get(b.BucketType("bank").Bucket("ringd-transactions"), "count") // fixes what the first call sees
 		need(b.RunTransactionOnce(ctx, "count", count))(t)
-		return count(tx)
+		return err
 	}))(t)
 	if wantValue(t, in, "n", "1"); !isRepeat {
 		t.Error("the overtaken call is no repeat")
 	}
+
+	// The libraries for Python and TypeScript store the same value.
+	need(b.RunTransactionOnce(ctx, "format", func(tx *client.Tx) error {
+		tx.Put(b.BucketType("bank").Bucket("shop"), "ü?", []byte("1"))
+		return nil
+	}))(t)
+	used := b.BucketType("bank").Bucket("ringd-transactions")
+	wantValue(t, used, "format", `"bce0b20244f66193236f36a98f6028b9e78473d0e25df8215ae6ef0d4c306615"`)
 }

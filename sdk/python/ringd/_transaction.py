@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable, Mapping
 from copy import deepcopy
+from hashlib import sha256
 from typing import Any, Generic, NamedTuple, cast
 
 from ._arguments import OMITTED, checked
@@ -12,7 +13,7 @@ from ._bucket import BaseBucket
 from ._call import Call, Request
 from ._encoding import JSON, Codec, Key, V, bytes_field, decode, expiry_fields, query_string, to_base64, to_text
 from ._entries import Entry, metadata_of
-from ._errors import ConditionFailed, Conflict, MaybeApplied, RingdError
+from ._errors import ConditionFailed, Conflict, InvalidRequest, MaybeApplied, RingdError
 from ._json import to_json
 from ._methods import D
 from ._patch import AnyPatch, patch_document
@@ -23,6 +24,7 @@ LATE_WRITE = "a write came after the transaction's function has ended: await eve
 READS_CHECKED_EVERY = 0.005  # seconds
 ONCE_BUCKET = "ringd-transactions"  # has the idempotency keys of committed transactions, as in the Go client
 ONCE_TTL = 24 * 3600
+REUSED = "idempotency_key belongs to another transaction, which began with another bucket or key: give each transaction its own"
 
 
 class _Address(NamedTuple):
@@ -55,7 +57,7 @@ class BaseTransaction(Generic[D]):
     def __init__(self, call: Call, idempotency_key: str | None) -> None:
         self._call = call
         self._idempotency_key = None if idempotency_key is None else to_text(idempotency_key)
-        self._first_type = ""  # of the first key that the function has used
+        self._first: _Address | None = None  # the first key that the function has used
         self._patched: dict[_Address, Patched[Any]] = {}
         self._reads: dict[_Address, Entry[Any]] = {}
         self._writes: dict[_Address, tuple[str, dict[str, object]]] = {}
@@ -105,7 +107,7 @@ class BaseTransaction(Generic[D]):
         return result
 
     def _write(self, address: _Address, kind: str, fields: dict[str, object]) -> None:
-        self._first_type = self._first_type or address.type
+        self._first = self._first or address
         if self._has_ended:
             self._has_late_write = True
             raise ValueError(LATE_WRITE)
@@ -115,8 +117,8 @@ class BaseTransaction(Generic[D]):
 
     def _get_many(self, bucket: BaseBucket[D, V], keys: list[Key]) -> Steps[list[V | None]]:
         scope = bucket._scope.for_rewriting()
-        self._first_type = self._first_type or scope.type
         addresses = [_address(bucket, key) for key in keys]
+        self._first = self._first or next(iter(addresses), None)
         written = {address: self._written(address) for address in addresses if address in self._writes}
         unread = {address: key for address, key in zip(addresses, keys) if address not in written and address not in self._reads}
         if unread:
@@ -164,14 +166,20 @@ class BaseTransaction(Generic[D]):
 
     def _claim_idempotency_key(self) -> Steps[bool]:
         """Adds the idempotency key, if any, to the commit. Returns False if an earlier call has committed with it."""
-        if self._idempotency_key is None or not self._first_type:
+        if self._idempotency_key is None or self._first is None:
             return True
-        scope = Scope(self._call.cluster, self._first_type, ONCE_BUCKET, JSON, None, Quorums(), None)
+        scope = Scope(self._call.cluster, self._first.type, ONCE_BUCKET, JSON, None, Quorums(), None)
         address = _Address(scope.type, to_base64(scope.name), to_base64(self._idempotency_key))
         self._reads[address] = yield from scope.read(self._call, self._idempotency_key)
+        # A hash, because users without grants on the first key may read it.
+        mark = sha256(f"{self._first.bucket_b64} {self._first.key_b64}".encode()).hexdigest()
+        if earlier := self._reads[address].siblings:
+            if earlier[0].data != f'"{mark}"'.encode():
+                raise InvalidRequest(REUSED)
+            return False
         if self._writes:
-            self._writes[address] = ("put", scope.value_fields(True) | expiry_fields(ONCE_TTL))
-        return not self._reads[address].siblings
+            self._writes[address] = ("put", scope.value_fields(mark) | expiry_fields(ONCE_TTL))
+        return True
 
     def _commit(self) -> Steps[bool]:
         """Returns False if a key has changed since it was read."""

@@ -1,4 +1,5 @@
 // Optimistic transactions: a function's writes commit if nothing that it has read has changed.
+import { hash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { checked } from './arguments.js';
 import { Attempts } from './attempts.js';
@@ -18,7 +19,7 @@ import {
   toBase64,
 } from './encoding.js';
 import { type Entry, metadataOf, type Sibling } from './entries.js';
-import { ConditionFailed, Conflict, MaybeApplied } from './errors.js';
+import { ConditionFailed, Conflict, InvalidRequest, MaybeApplied } from './errors.js';
 import { parseJson, toJson } from './json.js';
 import { type AnyPatch, patchDocument } from './patch.js';
 import { type PutOptions, Scope } from './scope.js';
@@ -27,6 +28,8 @@ const LATE_WRITE = "a write came after the transaction's function has ended: awa
 /** Has the idempotency keys of committed transactions, as in the Go client. */
 const ONCE_BUCKET = 'ringd-transactions';
 const ONCE_TTL_MS = 24 * 3_600_000;
+const REUSED =
+  'idempotencyKey belongs to another transaction, which began with another bucket or key: give each transaction its own';
 
 /** The result of a patch in a transaction. */
 export class Patched<V> {
@@ -49,8 +52,8 @@ interface Write {
 export class Transaction {
   readonly #call: Call;
   readonly #idempotencyKey?: string;
-  /** The bucket type of the first key that the function has used. */
-  #firstType?: string;
+  /** The address of the first key that the function has used. */
+  #first?: string;
   // The keys of the maps are those of addressOf.
   readonly #reads = new Map<string, Sibling | undefined>();
   readonly #writes = new Map<string, Write>();
@@ -96,8 +99,8 @@ export class Transaction {
   @checked('bucket', 'keys')
   async getMany<V>(bucket: Bucket<V>, keys: readonly Key[]): Promise<(V | undefined)[]> {
     const scope = Bucket.scopeOf(bucket);
-    this.#firstType ??= scope.type;
     const addresses = keys.map((key) => addressOf(bucket, key));
+    this.#first ??= addresses[0];
     const written = new Map<string, Buffer | undefined>();
     const unread = new Map<string, Key>();
     for (const [i, address] of addresses.entries()) {
@@ -180,7 +183,7 @@ export class Transaction {
   }
 
   #write(address: string, write: Write): void {
-    this.#firstType ??= JSON.parse(address).type;
+    this.#first ??= address;
     if (this.#hasEnded) {
       this.#hasLateWrite = true;
       throw new TypeError(LATE_WRITE);
@@ -210,16 +213,22 @@ export class Transaction {
 
   /** Adds the idempotency key, if any, to the commit. Returns false if an earlier call has committed with it. */
   async #claimIdempotencyKey(): Promise<boolean> {
-    if (this.#idempotencyKey === undefined || this.#firstType === undefined) return true;
-    const scope = new Scope(this.#call.cluster, ONCE_BUCKET, { type: this.#firstType });
+    if (this.#idempotencyKey === undefined || this.#first === undefined) return true;
+    const { type, bucket_b64, key_b64 } = JSON.parse(this.#first);
+    const scope = new Scope(this.#call.cluster, ONCE_BUCKET, { type });
     const address = addressOf(new Bucket(scope), this.#idempotencyKey);
     const { siblings } = await scope.read(this.#call, this.#idempotencyKey);
-    this.#reads.set(address, siblings[0]);
+    const mark = hash('sha256', `${bucket_b64} ${key_b64}`); // a hash, because users without grants on the first key may read it
+    if (siblings.length > 0) {
+      if (siblings[0].data.toString() !== `"${mark}"`) throw new InvalidRequest(REUSED);
+      return false;
+    }
+    this.#reads.set(address, undefined);
     if (this.#writes.size > 0) {
-      const fields = { ...expiryFields({ ttlMs: ONCE_TTL_MS }), ...scope.valueFields(true) };
+      const fields = { ...expiryFields({ ttlMs: ONCE_TTL_MS }), ...scope.valueFields(mark) };
       this.#writes.set(address, { kind: 'put', fields });
     }
-    return siblings.length === 0;
+    return true;
   }
 
   /** Returns false if a key has changed since it was read. */
