@@ -195,7 +195,7 @@ func (tx *Tx) Update(b *Bucket, key string, value []byte, opts ...PutOption) err
 
 // Patch applies a merge patch when the transaction commits. It takes the options of [Bucket.PatchOp],
 // and [ReturnBody], without which its result stays empty. If the patch fails, nothing is written, and
-// the error of the transaction is [ErrPrecondition].
+// the transaction has the error that [Bucket.PatchOp] describes.
 //
 // A patch must be the only write of its key, and the transaction can't read the key after it.
 func (tx *Tx) Patch(b *Bucket, key string, patch []byte, opts ...PutOption) *Patched {

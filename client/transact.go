@@ -108,7 +108,8 @@ func (b *Bucket) PutOp(key string, value []byte, opts ...PutOption) Operation {
 
 // PatchOp is the operation that applies a merge patch, as [Bucket.Patch] does. It takes the options of
 // [Bucket.PutOp]. If it fails as operation N, the transaction has no effect, and its error is
-// [ErrPrecondition] with the field "operations[N]". A [Bucket.GetOp] after it returns the new value.
+// [ErrPrecondition] with the field "operations[N]". It is [ErrInvalid] if the value is not JSON, or the
+// result is above a limit. A [Bucket.GetOp] after it returns the new value.
 func (b *Bucket) PatchOp(key string, patch []byte, opts ...PutOption) Operation {
 	return b.patchOp(key, mergePatch, patch, opts).inTransaction()
 }

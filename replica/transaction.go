@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"time"
 
@@ -61,10 +62,15 @@ type TransactAnswer struct {
 }
 
 // FailedPatch returns the error of a transaction whose operation at the given position has a patch that
-// can't be applied.
+// can't be applied. Its kind is KindInvalid if the value or its metadata is at fault, as for a patch outside
+// a transaction. The cause's field shows that, because a key's leader gives all causes one kind.
 func FailedPatch(position int, cause error) *Error {
+	kind := KindPrecondition
+	if e, ok := errors.AsType[*Error](cause); ok && (e.Field == "value" || e.Field == "metadata") {
+		kind = KindInvalid
+	}
 	field := fmt.Sprintf("operations[%d]", position)
-	return &Error{Kind: KindPrecondition, Field: field, Message: field + ": " + cause.Error()}
+	return &Error{Kind: kind, Field: field, Message: field + ": " + cause.Error()}
 }
 
 func (Transact) message()       {}

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -59,8 +60,11 @@ func (b bank) testFunctionPatches(t *testing.T) {
 		want error
 	}{
 		"operations[1]": {func(tx *client.Tx) { tx.JSONPatch(in, "user", []byte(addOne)) }, client.ErrPrecondition},
-		"only write":    {func(tx *client.Tx) { tx.Delete(in, "n") }, client.ErrInvalid},
-		"can't read":    {func(tx *client.Tx) { _, _ = tx.Get(in, "n") }, client.ErrInvalid},
+		"value_bytes_max": {func(tx *client.Tx) {
+			tx.Patch(in, "user", []byte(`{"c":"`+strings.Repeat("v", 1<<20-8)+`"}`))
+		}, client.ErrInvalid},
+		"only write": {func(tx *client.Tx) { tx.Delete(in, "n") }, client.ErrInvalid},
+		"can't read": {func(tx *client.Tx) { _, _ = tx.Get(in, "n") }, client.ErrInvalid},
 	} {
 		wantError(t, b.RunTransaction(ctx, func(tx *client.Tx) error {
 			tx.JSONPatch(in, "n", []byte(addOne))

@@ -3046,6 +3046,7 @@ type TransactRequest_Operation_Get struct {
 type TransactRequest_Operation_Patch struct {
 	// A patch can't have if_match, options, return or request_id. If it fails as operation N, counted from 0, the
 	// transaction has no effect, and its error is FAILED_PRECONDITION with the field "operations[N]".
+	// It is INVALID_ARGUMENT if the value is not JSON, or the result is above a limit.
 	Patch *PatchRequest `protobuf:"bytes,4,opt,name=patch,proto3,oneof"`
 }
 

@@ -94,7 +94,7 @@ class BaseTransaction(Generic[D]):
 
     @checked
     def patch(self, bucket: BaseBucket[D, V], key: Key, patch: AnyPatch) -> None:
-        """Changes a value without reading it. If the patch fails, the transaction raises ConditionFailed."""
+        """Changes a value without reading it. If the patch fails, the transaction raises ConditionFailed or InvalidRequest."""
         kind, document = patch_document(patch)
         self._write(_address(bucket, key), "patch", {f"{kind}_patch": deepcopy(document)})
 

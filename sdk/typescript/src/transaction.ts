@@ -143,7 +143,7 @@ export class Transaction {
     this.#write(addressOf(bucket, key), { kind: 'delete', fields: {} });
   }
 
-  /** Changes a value without reading it. If the patch fails, the transaction throws ConditionFailed. */
+  /** Changes a value without reading it. If the patch fails, the transaction throws ConditionFailed or InvalidRequest. */
   @checked('bucket', 'key', 'patch')
   patch<V>(bucket: Bucket<V>, key: Key, patch: AnyPatch): void {
     const [kind, document] = patchDocument(patch);
