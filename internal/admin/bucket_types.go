@@ -132,10 +132,6 @@ func (s *Admin) UpdateBucketType(
 // resolves conflicts. Stored keys have all their siblings, so such a change alters what reads show.
 // The cluster state does not check this, because the raft log of release 0.8 may have such updates.
 func checkResolutionChange(was, t replica.BucketType) error {
-	if was.LastWriteWins && !t.LastWriteWins {
-		return replica.Invalid("last_write_wins",
-			"can't be switched off, because overwritten and deleted values of bucket type %q would come back: make another type", t.Name)
-	}
 	isChanged := t.LastWriteWins != was.LastWriteWins || t.Data.DisableWins != was.Data.DisableWins
 	if isChanged && was.Feed.IsOn() && t.Feed.IsOn() {
 		return replica.Errorf(replica.KindPrecondition,

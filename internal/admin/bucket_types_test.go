@@ -29,6 +29,7 @@ func TestBucketTypeOptions(t *testing.T) {
 		"timeout{seconds:1}":      func(b *typ) { b.Time = time.Second },
 		"default_ttl{seconds:60}": func(b *typ) { b.DefaultTTL = time.Minute },
 		"repair_blocking:true":    func(b *typ) { b.RepairBlocking = true },
+		"last_write_wins:true":    func(b *typ) { b.LastWriteWins = true },
 		"request_rate:9":          func(b *typ) { b.RequestRate = 9 },
 	} {
 		a, want := newAgreed(t), replica.NewBucketType("t", 3)
@@ -68,7 +69,6 @@ func TestFixedBucketTypeOptions(t *testing.T) {
 		{"n:2", "", "n:3"},
 		{"", "n:3", "everywhere:true"},
 		{"everywhere:true", "", "n:2"},
-		{"last_write_wins:true", "", "last_write_wins:false"},
 		{"data:DATA_KIND_FLAG disable_wins:true", "", "data:DATA_KIND_MAP"},
 		{"data:DATA_KIND_SET", "", "data:258"},
 		{"data:DATA_KIND_HYPER_LOG_LOG", fmt.Sprint("precision:", crdt.PrecisionDefault), "precision:10"},

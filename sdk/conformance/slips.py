@@ -44,12 +44,8 @@ class Slips(Case):
         bucket.put("k", 1)
         for function in lambda n: n + 1, lambda _: self.library.DELETE:
             self.assertRaisesRegex(ringd.InvalidRequest, "update can lose writes.*strict", bucket.update, "k", function)
-        # The client's first answer describes an earlier type of that name.
-        self.connect(self.cluster.addresses).declare_type(name + "-again")
-        describe = "GET /v1/types/[^/]* "
-        self.network.plan(describe, lambda exchange: exchange.reply(200, {"strict": False, "last_write_wins": True}))
-        self.assertEqual(self.bucket(name + "-again").update("k", lambda _: 2), 2)
-        self.assertEqual(len(self.network.seen(describe)), 2)
+        self.connect(self.cluster.addresses).update_type(name, last_write_wins=False)
+        self.assertEqual(bucket.update("k", lambda n: n + 1), 2)
 
     def test_update_that_deletes_spares_a_later_value(self) -> None:
         for bucket in self.bucket(), self.bucket("strict"):

@@ -91,10 +91,6 @@ func (r *restorer) restoreType(
 		r.notef("bucket type %s is strict in this cluster, so it keeps its options, and only the newest sibling of each key is restored", saved.Name)
 		return nil
 	}
-	if present.GetLastWriteWins() && !saved.GetLastWriteWins() {
-		r.notef("bucket type %s has last_write_wins, so only the newest sibling of each key is restored", saved.Name)
-		wanted.LastWriteWins = present.LastWriteWins // which can't be switched off
-	}
 	if slices.Contains(r.journal.state.PostponedRates, saved.Name) {
 		wanted.RequestRate = present.RequestRate
 	}
@@ -120,6 +116,9 @@ func (r *restorer) restoreType(
 		return r.storeType(ctx, admin, wanted, present)
 	}
 	r.notef("bucket type %s keeps options that differ from the backup: %v", saved.Name, differing)
+	if present.GetLastWriteWins() && !saved.GetLastWriteWins() {
+		r.notef("bucket type %s has last_write_wins, so only the newest sibling of each key is restored", saved.Name)
+	}
 	return nil
 }
 

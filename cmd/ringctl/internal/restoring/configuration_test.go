@@ -46,7 +46,6 @@ func TestBucketTypes(t *testing.T) {
 		{Selection{BucketType: "t", Overwrite: true}, "n:3 sloppy:false", "n:3 sloppy:true", "n:3 sloppy:false"},
 		{Selection{BucketType: "t", Buckets: []string{"b"}, Overwrite: true}, "n:3 sloppy:false", "n:3 sloppy:true", ""},
 		{overwrite, "n:3 sloppy:true", "n:3 strict:true", ""},
-		{overwrite, "n:3 sloppy:false last_write_wins:false", "n:3 sloppy:true last_write_wins:true", "n:3 sloppy:false last_write_wins:true"},
 		{overwrite, "n:3 strict:true", "n:3", stops},
 		{Selection{}, "n:3 strict:true", "n:3 strict:true shared:true home_elsewhere:true", stops},
 		{overwrite, "n:3", "n:3 ordered:true", ""},

@@ -59,7 +59,7 @@ func (f *bucketTypeFlags) define(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.repairBlocking, "repair-blocking", false,
 		"blocking read repair: reads wait until W owners have the result")
 	cmd.Flags().BoolVar(&f.lastWriteWins, "last-write-wins", false,
-		"answer only the newest of several siblings, by the members' clocks; can't be switched off")
+		"answer only the newest of several siblings, by the members' clocks")
 	cmd.Flags().DurationVar(&f.ttl, "ttl", 0,
 		"lifetime of values whose put sets none, such as 90s or 720h; 0 is for ever")
 	cmd.Flags().Uint32Var(&f.rate, "request-rate", 0,
@@ -275,7 +275,7 @@ of its buckets. Other quotas stay. "ringctl top" shows how much of each is used.
 unless --feed-retention is given. --feed=false switches the feed off. That ends the
 positions of all its readers, even if it is switched on again.`,
 		Example: `  ringctl bucket-type update orders --r all
-  ringctl bucket-type update readings --sloppy --ttl 30m
+  ringctl bucket-type update readings --last-write-wins=false --sloppy --ttl 30m
   ringctl bucket-type update people --index age --remove-index city
   ringctl bucket-type update default --prefix logs- --bytes-max 50GiB
   ringctl bucket-type update default --feed-retention 72h`,
