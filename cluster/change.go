@@ -46,7 +46,10 @@ func (n *Node) Change(ctx context.Context, change func(*state.State) (state.Comm
 func (n *Node) Apply(ctx context.Context, c state.Command) error { return n.consensus.apply(ctx, c) }
 
 func (cs *consensus) apply(ctx context.Context, c state.Command) error {
-	c = cs.revoking(c)
+	c, err := cs.prepare(c)
+	if err != nil {
+		return err
+	}
 	for {
 		var err error = errNoLeader
 		if leader, ok := cs.leader(); ok && leader == cs.id {
@@ -71,7 +74,11 @@ func mayRetry(ctx context.Context) bool {
 
 // propose adds a command to the log. This member has to be the leader.
 func (cs *consensus) propose(c state.Command) error {
-	b, err := cs.revoking(c).Encode()
+	c, err := cs.prepare(c)
+	if err != nil {
+		return err
+	}
+	b, err := c.Encode()
 	if err != nil {
 		return err
 	}

@@ -8,13 +8,15 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// revoking makes c revoke the certificates of those whom it removes. The member that has made c and the
-// leader both call it, so one clock that is behind spares no certificate.
-func (b *nodeBase) revoking(c state.Command) state.Command {
-	if b.config.CertificateTime == nil {
-		return c
+// prepare is state.State.Prepare, and also makes c revoke the certificates of those whom it removes. The
+// member that has made c and the leader both call it, so one clock that is behind spares no certificate.
+func (b *nodeBase) prepare(c state.Command) (state.Command, error) {
+	s := b.State()
+	c, err := s.Prepare(c)
+	if err != nil || b.config.CertificateTime == nil {
+		return c, err
 	}
-	return b.State().Revoking(c, b.config.CertificateTime())
+	return s.Revoking(c, b.config.CertificateTime()), nil
 }
 
 // callerCertificate returns the certificate with which a call was made. It is zero without TLS.

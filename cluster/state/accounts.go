@@ -50,13 +50,28 @@ func (s *State) changeAccounts(c account.Change) error {
 	return nil
 }
 
-// endGrantsOn removes the grants on a deleted bucket type, which would open a new type of its name. It does
-// nothing while a member runs an earlier release, because all members must reach the same state.
-func (s *State) endGrantsOn(bucketType string) {
-	if s.AccountSet().HasGrantsOn(bucketType) && s.Has(capabilityRevocations) {
-		s.Accounts = new(s.Accounts.WithoutGrantsOn(bucketType))
-		s.HasEndedGrants = true
+// endGrants carries out Command.EndsGrants. The rest of the command has led from before to s.
+func (s *State) endGrants(before *State) error {
+	for _, name := range s.typesWithStaleGrants(before) {
+		s.Accounts = new(s.Accounts.WithoutGrantsOn(name))
 	}
+	s.HasEndedGrants = true
+	return s.checkAllHave(capabilityRevocations, "that keeps the grants on deleted bucket types")
+}
+
+// typesWithStaleGrants returns the names of the bucket types that have grants, and were deleted or created
+// again since before. Release 0.8 leaves the grants at a deletion, and they would open the new type.
+func (s *State) typesWithStaleGrants(before *State) (names []string) {
+	for name := range s.DeletedTypes {
+		_, existed := before.BucketTypes[name]
+		_, exists := s.BucketTypes[name]
+		isDeleted := existed && !exists
+		isReused := !existed && exists && name != RedisType // Only Redis' type can get grants while it does not exist.
+		if (isDeleted || isReused) && s.AccountSet().HasGrantsOn(name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // membersWhere returns the comma-separated names of the members that have the capability c or, if

@@ -56,6 +56,12 @@ type Command struct {
 	// RevokesUntil, if not 0, revokes certificates of those whom the command removes or replaces: all that
 	// were issued up to this time, in Unix milliseconds. State.Revoking and State.Admitting set it.
 	RevokesUntil int64 `json:"revokes_until,omitempty"`
+	// EndsGrants removes the grants on each bucket type that the command deletes, or whose name it uses
+	// again. State.Prepare sets it.
+	EndsGrants bool `json:"ends_grants,omitempty"`
+	// HasCompoundIndex stops release 0.8, which would otherwise refuse the command's bucket type and go on
+	// with a different state. State.Prepare sets it.
+	HasCompoundIndex bool `json:"has_compound_index,omitempty"`
 }
 
 // commandFormat is the version of the persisted form of a Command.
@@ -112,6 +118,11 @@ func (s *State) Apply(c Command) (*State, error) {
 	}
 	if err := next.revoke(s, c); err != nil {
 		return s, err
+	}
+	if c.EndsGrants {
+		if err := next.endGrants(s); err != nil {
+			return s, err
+		}
 	}
 	if len(next.Moves) == 0 {
 		next.MovesTotal = 0

@@ -93,7 +93,6 @@ func (s *State) deleteBucketType(c DeleteBucketType) error {
 	delete(s.BucketTypes, name)
 	delete(s.ClosedTypes, name)
 	delete(s.Histories, name)
-	s.endGrantsOn(name)
 	return nil
 }
 
@@ -158,9 +157,6 @@ func (s *State) HoldersOfDeleted(name string) (names []string) {
 // about the old type.
 func (s *State) claimTypeName(name string) (err error) {
 	deleted, ok := s.DeletedTypes[name]
-	if ok && name != RedisType { // Only Redis' type can get grants while it does not exist.
-		s.endGrantsOn(name) // Releases before 0.9 have left them.
-	}
 	if !ok || !s.Ring.HasOwners() {
 		return nil
 	}

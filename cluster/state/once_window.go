@@ -3,8 +3,6 @@ package state
 import (
 	"slices"
 	"time"
-
-	"github.com/ringd/ringd/replica"
 )
 
 // WindowRaise records a raise of Settings.OnceWindow. A raise does not prolong the receipts that exist,
@@ -50,14 +48,19 @@ func (s *State) checkKeepsWindowRaises() error {
 	return s.checkAllHave(capabilityWindowRaises, "that can forget a raise of once_window")
 }
 
+// isUntimedRaise reports whether c raises the window without Command.WindowRaisedAt, although all members
+// could record the raise.
+func (s *State) isUntimedRaise(c Command) bool {
+	isCurrent := c.SettingsWere == nil || *c.SettingsWere == s.Settings
+	raises := c.UpdateSettings != nil && c.UpdateSettings.OnceWindow > s.Settings.OnceWindow
+	return isCurrent && raises && c.WindowRaisedAt == 0 && s.Has(capabilityWindowRaises)
+}
+
 // recordWindowRaise records that the window has just been raised from the given one, at a time in Unix
 // milliseconds.
 func (s *State) recordWindowRaise(from time.Duration, at int64) error {
-	if at == 0 && !s.Has(capabilityWindowRaises) {
-		return nil // releases before 0.9 give no time, and all members have to apply their commands alike
-	}
 	if at == 0 {
-		return replica.Invalid("once_window", "can't be raised by a command that lacks its time")
+		return nil // releases before 0.9 give no time, and all members have to apply their commands alike
 	}
 	if err := s.checkKeepsWindowRaises(); err != nil {
 		return err

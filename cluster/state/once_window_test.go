@@ -90,7 +90,8 @@ func TestOlderMembersNeverMeetARaiseOfTheWindow(t *testing.T) {
 	}
 
 	upgraded := mustApply(t, old, startAs(old, 12))
-	mustRefuse(t, upgraded, untimed, "lacks its time")
+	_, err = upgraded.Prepare(untimed)
+	mustSay(t, err, "lacks its time")
 	raised := mustApply(t, upgraded, raise)
 	mustRefuse(t, raised, startAs(raised, 11), "once_window was raised")
 }

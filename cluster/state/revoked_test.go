@@ -12,12 +12,7 @@ var removedAt = time.Date(2030, 1, 31, 0, 0, 0, 0, time.UTC)
 
 // stateOfWire returns a state of four members that have the given wire version.
 func stateOfWire(t *testing.T, wire uint32) *State {
-	s := currentState(t, 4)
-	for id, m := range s.Members {
-		m.WireVersion = wire
-		s.Members[id] = m
-	}
-	return s
+	return withWire(currentState(t, 4), wire)
 }
 
 func isRevoked(s *State, name string, age time.Duration, names ...string) bool {
@@ -115,7 +110,8 @@ func TestGrantsThatAnEarlierReleaseHasLeft(t *testing.T) {
 		m.WireVersion = 12
 		s.Members[id] = m
 	}
-	if s = mustApply(t, s, Command{CreateBucketType: bucketType("t", 3)}); len(s.Accounts.Roles["r"].Grants) != 0 {
+	s = mustApply(t, s, mustPrepare(t, s, Command{CreateBucketType: bucketType("t", 3)}))
+	if len(s.Accounts.Roles["r"].Grants) != 0 {
 		t.Error("the grant opens the new type")
 	}
 	if s = mustApply(t, s, Command{ChangeAccounts: &account.Change{Grant: grant}}); !s.AccountsToExport().HasGrantsOn("t") {
@@ -123,7 +119,7 @@ func TestGrantsThatAnEarlierReleaseHasLeft(t *testing.T) {
 	}
 }
 
-// Release 0.8 keeps the grants when it applies the same log, so it must not run such a cluster.
+// Release 0.8 can't apply the log, so it must not run such a cluster.
 func TestEndedGrantsKeepEarlierReleasesOut(t *testing.T) {
 	grant := &account.Grants{Role: "r", Grants: []account.Grant{{Action: account.Read, Range: account.Range{Type: "t"}}}}
 	s := mustApply(t, stateOfWire(t, 12),
@@ -132,7 +128,7 @@ func TestEndedGrantsKeepEarlierReleasesOut(t *testing.T) {
 	older := someMember(8)
 	older.Capabilities, older.WireVersion = capabilitiesOf(11), 11
 	for _, name := range []string{"other", "t"} {
-		s = mustApply(t, s, Command{DeleteBucketType: &DeleteBucketType{Name: name}})
+		s = mustApply(t, s, mustPrepare(t, s, Command{DeleteBucketType: &DeleteBucketType{Name: name}}))
 		isGranted := name == "t"
 		if err := s.CheckFitsRelease(older); (err != nil) != isGranted {
 			t.Errorf("after the deletion of %q, a member of release 0.8 gets %v", name, err)

@@ -45,8 +45,7 @@ type State struct {
 	Accounts *account.Set `json:"accounts,omitempty"`
 	// Revoked has the certificates of removed members. Once it is not zero, all members have capabilityRevocations.
 	Revoked account.Revocations `json:"revoked,omitzero"`
-	// HasEndedGrants is true once grants have ended with their bucket type. Release 0.8 would keep them
-	// when it applies the log, so this field makes it refuse the state.
+	// HasEndedGrants is true once the log has had Command.EndsGrants, which release 0.8 can't read.
 	HasEndedGrants bool `json:"has_ended_grants,omitempty"`
 	// GossipKeys is zero until the cluster makes a key.
 	GossipKeys GossipKeys `json:"gossip_keys,omitzero"`
