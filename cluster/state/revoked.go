@@ -56,6 +56,15 @@ func (s *State) isNameInUse(name string) bool {
 	return false
 }
 
+// CheckCanRevoke returns an error of KindPrecondition if the cluster uses certificates, and a removal can't
+// revoke them yet.
+func (s *State) CheckCanRevoke() error {
+	if !s.Has(CapabilityTLSOnly) {
+		return nil
+	}
+	return s.checkAllHave(capabilityRevocations, "that can't revoke certificates")
+}
+
 // Revoking returns c with RevokesUntil set to at least now, if c carries out an operator's removal.
 func (s *State) Revoking(c Command, now time.Time) Command {
 	if s != nil && s.Has(capabilityRevocations) && s.isOrderedRemoval(c) {

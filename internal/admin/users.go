@@ -82,9 +82,24 @@ func (s *Accounts) LimitUser(ctx context.Context, r *ringdv1.LimitUserRequest) (
 	return &ringdv1.LimitUserResponse{}, s.apply(ctx, account.Change{LimitUser: limit})
 }
 
-// RemoveUser implements ringdv1.AccountsServer.
+// RemoveUser implements ringdv1.AccountsServer. While the user's certificates can't be revoked, the name must
+// stay taken, or a later user of that name would revive them. The call then fails. It still takes away the
+// user's access, because the caller may be reacting to a stolen key.
 func (s *Accounts) RemoveUser(ctx context.Context, r *ringdv1.RemoveUserRequest) (*ringdv1.RemoveUserResponse, error) {
-	return &ringdv1.RemoveUserResponse{}, s.apply(ctx, account.Change{RemoveUser: &r.Name})
+	clusterState, err := freshState(ctx, s.backend)
+	if err != nil {
+		return nil, err
+	}
+	tooOld := clusterState.CheckCanRevoke()
+	if tooOld == nil || !clusterState.AccountSet().HasUser(r.Name) {
+		return &ringdv1.RemoveUserResponse{}, s.apply(ctx, account.Change{RemoveUser: &r.Name})
+	}
+	bare := account.Set{Users: map[string]account.User{r.Name: {}}}
+	if err := s.apply(ctx, account.Change{Import: &account.Import{From: bare, Overwrite: true}}); err != nil {
+		return nil, err
+	}
+	return nil, grpcfront.StatusOf(replica.Errorf(replica.KindPrecondition,
+		"user %q has lost its password, roles and grants, but is not removed, because %v, then remove it again", r.Name, tooOld))
 }
 
 // ListUsers implements ringdv1.AccountsServer.

@@ -177,3 +177,31 @@ func TestOnlyAnOperatorRevokesAGatewaysCertificate(t *testing.T) {
 	s.checkRevoked(t, "front", own)
 	run(shared)
 }
+
+// A removal would free the name, and a later user of that name would revive the certificates.
+func TestUserIsOnlyLockedOutWhileCertificatesCantBeRevoked(t *testing.T) {
+	t.Parallel()
+	s, ctx := startSecured(t), t.Context()
+	config := s.joining(t, "b", s.CA.MemberDir("b"))
+	config.WireMax = 11
+	b := membertest.StartConfig(t, config)
+	old := s.NewUser(t, "shop", membertest.OneBucket("b"), membertest.ToRead)
+	get := func() error {
+		return expect.ErrOf(ringdv1.NewKVClient(old).Get(ctx, &ringdv1.GetRequest{Key: membertest.KeyInBucket("b")}))
+	}
+	remove := func(ctx context.Context) error {
+		return expect.ErrOf(s.Accounts.RemoveUser(ctx, &ringdv1.RemoveUserRequest{Name: "shop"}))
+	}
+	expect.NoError(t, get())
+	expect.RefusedWith(t, remove(ctx), codes.FailedPrecondition, "first upgrade b")
+	expect.RefusedWith(t, get(), codes.PermissionDenied, "no grant")
+	expect.Says(t, expect.ErrOf(s.Accounts.CreateUser(ctx, &ringdv1.CreateUserRequest{Name: "shop"})), "exists already")
+
+	membertest.Stop(t, b)
+	config.WireMax = wire.VersionMax
+	membertest.StartConfig(t, config)
+	wait.For(t, "the user is removed", remove)
+	nextMillisecond(t)
+	s.NewUser(t, "shop", membertest.OneBucket("b"), membertest.ToRead)
+	expect.RefusedWith(t, get(), codes.Unauthenticated, "is revoked")
+}
