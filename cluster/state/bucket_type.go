@@ -18,7 +18,7 @@ func (s *State) addBucketType(t replica.BucketType) error {
 	if _, ok := s.BucketTypes[t.Name]; ok {
 		return replica.Errorf(replica.KindPrecondition, "bucket type %q exists already", t.Name)
 	}
-	if err := cmp.Or(checkQuotas(t), s.checkKeepsIndexes(t), s.prepareFeed(t)); err != nil {
+	if err := cmp.Or(checkQuotas(t), s.prepareIndexes(t), s.prepareFeed(t)); err != nil {
 		return err
 	}
 	s.BucketTypes[t.Name] = t
@@ -57,7 +57,7 @@ func (s *State) updateBucketType(was *replica.BucketType, t replica.BucketType) 
 		return replica.Errorf(replica.KindAborted, "bucket type %q has been changed since it was read: review it and try again",
 			t.Name)
 	}
-	if err := cmp.Or(checkQuotas(t), s.checkKeepsIndexes(t), s.prepareFeed(t)); err != nil {
+	if err := cmp.Or(checkQuotas(t), s.prepareIndexes(t), s.prepareFeed(t)); err != nil {
 		return err
 	}
 	s.BucketTypes[t.Name] = t
@@ -72,11 +72,8 @@ func (s *State) checkKeepsIndexes(t replica.BucketType) error {
 	return s.checkAllHave(capabilityCompoundIndexes, "without compound indexes")
 }
 
-func (s *State) hasCompoundIndex() bool {
-	for _, t := range s.BucketTypes {
-		if t.Indexes.HasCompound() {
-			return true
-		}
-	}
-	return false
+// prepareIndexes is checkKeepsIndexes, and also sets State.HadCompoundIndex.
+func (s *State) prepareIndexes(t replica.BucketType) error {
+	s.HadCompoundIndex = s.HadCompoundIndex || t.Indexes.HasCompound()
+	return s.checkKeepsIndexes(t)
 }

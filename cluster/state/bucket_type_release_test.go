@@ -21,7 +21,7 @@ func TestOlderMembersNeverMeetACompoundIndex(t *testing.T) {
 	mustRefuse(t, old, Command{CreateBucketType: &created}, "first upgrade m1")
 
 	indexed := mustApply(t, old, startAs(old, 12), Command{UpdateBucketType: &updated})
-	mustRefuse(t, indexed, startAs(indexed, 11), "has a compound index")
+	mustRefuse(t, indexed, startAs(indexed, 11), "compound index")
 	removed := mustApply(t, indexed, Command{UpdateBucketType: &plain})
-	mustApply(t, removed, startAs(removed, 11))
+	mustRefuse(t, removed, startAs(removed, 11), "had a compound index") // The log still has the command.
 }

@@ -16,8 +16,8 @@ func (s *State) CheckFitsRelease(m Member) error {
 			"once_window was raised in this cluster, and member %s runs a release that can forget that: upgrade it",
 		},
 		{
-			s.Settings.changesPurge(), CapabilityPurges,
-			"purge_every is set in this cluster, and member %s runs a release without it: upgrade it",
+			s.Settings.changesPurge() || s.HadPurgeEvery, CapabilityPurges,
+			"purge_every was changed in this cluster, and member %s runs a release without it: upgrade it",
 		},
 		{
 			s.usesRevocations(), capabilityRevocations,
@@ -28,8 +28,8 @@ func (s *State) CheckFitsRelease(m Member) error {
 			"grants have ended with their bucket type, and member %s runs a release that would keep them: upgrade it",
 		},
 		{
-			s.hasCompoundIndex(), capabilityCompoundIndexes,
-			"a bucket type has a compound index, and member %s runs a release without them: upgrade it",
+			s.HadCompoundIndex, capabilityCompoundIndexes,
+			"a bucket type has or had a compound index, and member %s runs a release without them: upgrade it",
 		},
 		{
 			s.HasJointWrites, CapabilityJointWrites,

@@ -46,3 +46,12 @@ func TestPurgeEveryNeedsAllMembers(t *testing.T) {
 		}
 	}
 }
+
+// The log still has the setting, and release 0.8 would exit there.
+func TestPurgeEveryRulesOutADowngradeAfterItsReset(t *testing.T) {
+	s := firstState(t)
+	changed := DefaultSettings()
+	changed.PurgeEvery = time.Hour
+	s = mustApply(t, s, startAs(s, 12), Command{UpdateSettings: &changed}, Command{UpdateSettings: new(DefaultSettings())})
+	mustRefuse(t, s, startAs(s, 11), "purge_every")
+}

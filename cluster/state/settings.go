@@ -284,6 +284,7 @@ func (s *State) updateSettings(were *Settings, to Settings, raisedAt int64) erro
 	}
 	window := s.Settings.OnceWindow
 	s.Settings = to
+	s.HadPurgeEvery = s.HadPurgeEvery || to.changesPurge()
 	if to.OnceWindow > window {
 		return s.recordWindowRaise(window, raisedAt)
 	}

@@ -36,6 +36,10 @@ type State struct {
 	// HasJointWrites allows transactions to commit in one phase. The first transaction that could do so sets
 	// it, and from then on all members must have CapabilityJointWrites.
 	HasJointWrites bool `json:"has_joint_writes,omitempty"`
+	// HadCompoundIndex and HadPurgeEvery are true once a bucket type has had a compound index, and once
+	// Settings.PurgeEvery was changed. They stay true, because release 0.8 can't read the commands in the log.
+	HadCompoundIndex bool `json:"had_compound_index,omitempty"`
+	HadPurgeEvery    bool `json:"had_purge_every,omitempty"`
 	// DeletedTypes records the latest deletion of each bucket type name.
 	DeletedTypes map[string]replica.DeletedType `json:"deleted_types,omitempty"`
 	// ClosedTypes has the bucket types that refuse requests while a deletion checks them for keys, each
