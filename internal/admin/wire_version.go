@@ -30,7 +30,7 @@ func wireWarnings(clusterState *state.State) []string {
 		return nil
 	}
 	return []string{
-		fmt.Sprintf("an upgrade is in progress: wire version %d is spoken until all members speak %d; still to be upgraded: %s",
+		fmt.Sprintf("an upgrade or downgrade is in progress: wire version %d is spoken until all members speak %d; on the older one: %s",
 			wire, highest, strings.Join(oldest, ", ")),
 	}
 }

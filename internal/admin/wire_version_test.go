@@ -16,8 +16,8 @@ func TestWireWarnings(t *testing.T) {
 	}{
 		{[]uint32{5, 5, 4}, ""},
 		{[]uint32{4, 4, 5}, ""},
-		{[]uint32{5, 4, 5}, "version 4 is spoken until all members speak 5; still to be upgraded: b"},
-		{[]uint32{5, 4, 3}, "version 4 is spoken until all members speak 5; still to be upgraded: b"},
+		{[]uint32{5, 4, 5}, "version 4 is spoken until all members speak 5; on the older one: b"},
+		{[]uint32{5, 4, 3}, "version 4 is spoken until all members speak 5; on the older one: b"},
 	} {
 		s := &state.State{Members: make(map[ring.MemberID]state.Member)}
 		for i, wire := range c.wires {

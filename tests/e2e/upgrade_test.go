@@ -186,7 +186,7 @@ func TestUpgradeOneByOne(t *testing.T) {
 	if len(status.Warnings) != 1 {
 		t.Errorf("warnings: %q", status.Warnings)
 	}
-	mustSay(t, fmt.Sprint(status.Warnings), "still to be upgraded: m2")
+	mustSay(t, fmt.Sprint(status.Warnings), "on the older one: m2")
 
 	// Slots move, too.
 	agreed, err := call(t, c.Members[2], "state", nil)
