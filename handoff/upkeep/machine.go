@@ -68,7 +68,7 @@ func New(c Config) *Machine {
 	m.reaping.running = make(map[ring.PartitionID]bool)
 	m.reaping.kept = make(map[ring.PartitionID]replica.ReapAnswer)
 	m.reaping.orphans = make(map[ring.PartitionID]*orphanSet)
-	m.sweeping.lastPage = make(map[ring.PartitionID]string)
+	m.sweeping.left = make(map[ring.PartitionID]leftKeys)
 	m.settling.watched = make(map[ring.PartitionID]replica.Key)
 	m.indexing.pending = make(map[ring.PartitionID]bool)
 	m.emptied.buckets = make(map[recordKey]bool)

@@ -22,10 +22,35 @@ type expirySweepState struct {
 	// unfinishedSince is when the first sweep began after the last complete one, or zero.
 	unfinishedSince time.Time
 
-	// lastPage has, for each partition, the cursor of the last page that a sweep has listed. A sweep that
-	// gives up a bucket type jumps there, so it does not list all the undeletable keys again.
-	lastPage map[ring.PartitionID]string
-	begun    int // how many regular sweeps have begun
+	// left says, for each partition, where the last sweep has left keys behind.
+	left  map[ring.PartitionID]leftKeys
+	begun int // how many regular sweeps have begun
+}
+
+// leftKeys says where in a partition's expiry index a sweep has left keys behind. A sweep that gives up a
+// bucket type uses it to jump, so it does not list all the undeletable keys again. Cursors sort like the index.
+type leftKeys struct {
+	// lastPage is the cursor of the last page, or of the first one with a key that waits for a linked site.
+	lastPage string
+	// firstFailure has, for each bucket type, the cursor of the first page in which a deletion has failed.
+	firstFailure map[string]string
+}
+
+// firstPageOfOthers returns the cursor before which only keys of the given bucket types are left.
+func (l leftKeys) firstPageOfOthers(bucketTypes []string) string {
+	first := l.lastPage
+	for bucketType, page := range l.firstFailure {
+		if !slices.Contains(bucketTypes, bucketType) {
+			first = min(first, page)
+		}
+	}
+	return first
+}
+
+func (l leftKeys) noteFailure(bucketType, page string) {
+	if first, ok := l.firstFailure[bucketType]; !ok || page < first {
+		l.firstFailure[bucketType] = page
+	}
 }
 
 // Sweep is an event: the machine deletes the expired keys of all partitions that the member owns,
@@ -53,7 +78,7 @@ const (
 	// deletesAtOnce, because each deletion reads its object.
 	deleteBytesMax = 4 << 20
 	// fullSweepEvery is the number of sweeps after which one lists all expired keys, although it gives
-	// up a bucket type. That sweep finds the keys that have arrived late, or whose deletion has failed once.
+	// up a bucket type. That sweep finds the keys that have arrived late.
 	fullSweepEvery = 60
 )
 
@@ -86,7 +111,7 @@ func (m *Machine) startSweep() {
 	s.isLate = false
 	s.begun++
 	if s.begun%fullSweepEvery == 0 {
-		clear(s.lastPage)
+		clear(s.left)
 	}
 	if s.unfinishedSince.IsZero() {
 		s.unfinishedSince = m.now
@@ -128,9 +153,13 @@ func (m *Machine) sweepPartitions(by time.Time, selects func(ring.PartitionID) b
 			partition: p,
 			question:  replica.Expired{By: by, Limit: m.config.Pages.Sweep},
 			failed:    make(map[string]int),
+			left:      leftKeys{firstFailure: make(map[string]string)},
 		}
 		s.then = func() {
 			isComplete = isComplete && !s.hasFailed
+			if s.hasListedAll {
+				m.sweeping.left[p] = s.left
+			}
 			if s.firstKept != 0 && s.firstKept <= upTo.UnixMilli() {
 				upTo = time.UnixMilli(s.firstKept - 1)
 			}
@@ -161,6 +190,10 @@ type partitionExpirySweep struct {
 	isListing bool // a page request is in flight
 	isOver    bool // no further page is asked for
 	hasFailed bool // expired keys were left behind
+	// hasListedAll is true once the last page of the index has arrived.
+	hasListedAll bool
+	page         string // the cursor of the latest page that has arrived
+	left         leftKeys
 	// firstKept is the first replica.ExpiredAnswer.FirstKept that is not 0.
 	firstKept int64
 	// waiting holds the deletions from the last page that have not started. The field largest is the
@@ -203,19 +236,21 @@ func (s *partitionExpirySweep) hasCapacity(window int) bool {
 
 func (m *Machine) listExpired(s *partitionExpirySweep) {
 	s.isListing = true
-	if len(s.givenUp) > 0 { // cursors sort like the expiry index
-		s.question.From = max(s.question.From, m.sweeping.lastPage[s.partition])
+	if len(s.givenUp) > 0 {
+		s.question.From = max(s.question.From, m.sweeping.left[s.partition].firstPageOfOthers(s.givenUp))
 	}
 	askOwn(m, s.partition, s.question, func(a replica.ExpiredAnswer, ok bool) {
 		if !ok {
 			s.hasFailed = true
 		}
+		s.page = s.question.From
+		if s.firstKept == 0 {
+			s.left.lastPage = s.page
+		}
 		s.firstKept = cmp.Or(s.firstKept, a.FirstKept)
 		s.isListing = false
 		s.isOver = a.Next == ""
-		if ok && s.isOver {
-			m.sweeping.lastPage[s.partition] = s.question.From
-		}
+		s.hasListedAll = ok && s.isOver
 		s.question.From = a.Next
 		s.largest = a.Largest
 		for i, k := range a.Keys {
@@ -227,7 +262,7 @@ func (m *Machine) listExpired(s *partitionExpirySweep) {
 }
 
 func (m *Machine) deleteNext(s *partitionExpirySweep) {
-	w, bytes := s.waiting[0], s.largest
+	w, bytes, page := s.waiting[0], s.largest, s.page
 	s.waiting = s.waiting[1:]
 	s.deleting++
 	s.bytes += bytes
@@ -241,6 +276,7 @@ func (m *Machine) deleteNext(s *partitionExpirySweep) {
 		bucketType := w.Key.Type
 		if d.Err != nil {
 			s.failed[bucketType]++
+			s.left.noteFailure(bucketType, page)
 		} else {
 			delete(s.failed, bucketType)
 		}

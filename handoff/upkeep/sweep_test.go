@@ -110,64 +110,112 @@ func TestSweepLimits(t *testing.T) {
 	}
 }
 
-// Keys that can't be deleted hold up no other bucket type, and most sweeps list only a few of them.
-func TestSweepPassesABlockedType(t *testing.T) {
-	h := newQuiet(t, selfOwns)
+// expiryIndex holds the expired keys of one partition.
+type expiryIndex struct {
+	keys []replica.Key // in the order of their expiries, which is also that of their names
+	// The deletions of the blocked bucket types fail. The keys of the type kept wait for a linked site.
+	blocked []string
+	kept    string
+	listed  int
+}
+
+func (x *expiryIndex) expire(bucketType string, from, to int) {
+	for i := from; i < to; i++ {
+		x.keys = append(x.keys, replica.Key{Type: bucketType, Key: fmt.Sprintf("%04d", i)})
+	}
+	slices.SortFunc(x.keys, func(a, b replica.Key) int { return strings.Compare(a.Key, b.Key) })
+}
+
+func (h *harness) newExpiryIndex(blocked ...string) *expiryIndex {
+	x := &expiryIndex{blocked: blocked}
 	h.machine.config.Pages.Sweep = 10
 	h.machine.config.Pages.SweepFailures = 20
-	var index []replica.Key // in the order of their expiries, which is also that of their names
-	expire := func(bucketType string, from, to int) {
-		for i := from; i < to; i++ {
-			index = append(index, replica.Key{Type: bucketType, Key: fmt.Sprintf("%04d", i)})
-		}
-		slices.SortFunc(index, func(a, b replica.Key) int { return strings.Compare(a.Key, b.Key) })
-	}
-	blocked, listed := "pair", 0
 	h.hold = func(a Action) bool {
 		h.err = nil
-		if d, ok := a.Do.(Delete); ok && d.Write.Key.Type == blocked {
+		if d, ok := a.Do.(Delete); ok && slices.Contains(x.blocked, d.Write.Key.Type) {
 			h.err = errFailed
 		} else if ok {
-			index = slices.DeleteFunc(index, func(k replica.Key) bool { return k == d.Write.Key })
+			x.keys = slices.DeleteFunc(x.keys, func(k replica.Key) bool { return k == d.Write.Key })
 		}
 		return false
 	}
 	on(h, 2, func(_ ring.MemberID, m replica.Expired) replica.Message {
 		var a replica.ExpiredAnswer
-		for _, k := range index {
+		for _, k := range x.keys {
 			if len(a.Keys) == m.Limit {
 				a.Next = k.Key
 				break
 			}
-			if k.Key >= m.From {
+			switch {
+			case k.Key < m.From:
+			case k.Type == x.kept:
+				a.FirstKept = 1
+			default:
 				a.Keys = append(a.Keys, k)
 			}
 		}
 		a.Contexts = make([]causal.Vector, len(a.Keys))
-		listed += len(a.Keys)
+		x.listed += len(a.Keys)
 		return a
 	})
-	expire("pair", 0, 500)
-	expire("pair", 501, 1000)
-	expire("default", 1000, 1005)
-	h.pass(2 * time.Minute)
-	h.want("keys left", len(index), 999)
+	return x
+}
 
-	expire("pair", 1005, 1105)
-	expire("default", 1105, 1110)
-	listed = 0
+// Keys that can't be deleted hold up no other bucket type, and most sweeps list only a few of them.
+func TestSweepPassesABlockedType(t *testing.T) {
+	h := newQuiet(t, selfOwns)
+	x := h.newExpiryIndex("pair")
+	x.expire("pair", 0, 500)
+	x.expire("pair", 501, 1000)
+	x.expire("default", 1000, 1005)
+	h.pass(2 * time.Minute)
+	h.want("keys left", len(x.keys), 999)
+
+	x.expire("pair", 1005, 1105)
+	x.expire("default", 1105, 1110)
+	x.listed = 0
 	h.pass(time.Minute)
-	h.want("keys left after more have expired", len(index), 1099)
-	h.want("the earlier ones are not listed again", listed < 200, true)
+	h.want("keys left after more have expired", len(x.keys), 1099)
+	h.want("the earlier ones are not listed again", x.listed < 200, true)
 	h.want("the sweeps count as incomplete", h.status().ExpiryLag > 0, true)
 
-	expire("default", 500, 501)
+	x.expire("default", 500, 501)
 	h.pass(time.Hour)
-	h.want("keys left after one has arrived late", len(index), 1099)
+	h.want("keys left after one has arrived late", len(x.keys), 1099)
 
-	blocked = ""
+	x.blocked = nil
 	h.pass(time.Minute)
-	h.want("keys left in the end", len(index), 0)
+	h.want("keys left in the end", len(x.keys), 0)
+}
+
+func TestSweepReturnsToKeysAmongThoseOfABlockedType(t *testing.T) {
+	for name, c := range map[string]struct {
+		keys          int
+		blocked, kept string
+	}{
+		"a few deletions have failed":    {keys: 5, blocked: "default"},
+		"their type was given up too":    {keys: 100, blocked: "default"},
+		"they have waited for some site": {keys: 5, kept: "default"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newQuiet(t, selfOwns)
+			x := h.newExpiryIndex("pair", c.blocked)
+			x.kept = c.kept
+			x.expire("pair", 0, 500)
+			x.expire("default", 500, 500+c.keys)
+			x.expire("pair", 1000, 1500)
+			h.pass(3 * time.Minute)
+			h.want("keys at first", len(x.keys), 1000+c.keys)
+
+			x.blocked = []string{"pair"}
+			x.kept = ""
+			h.pass(time.Minute)
+			h.want("keys left", len(x.keys), 1000)
+			x.listed = 0
+			h.pass(time.Minute)
+			h.want("the others are not listed again", x.listed < 200, true)
+		})
+	}
 }
 
 // A sweep goes by the time of most clocks, not by the member's own. Its deletions suit the data type, and are
