@@ -25,27 +25,15 @@ type sentBatch struct {
 	isCaughtUp     bool
 }
 
-// A handledBatch says how long a polling reader has needed for a batch. It is zero if that is unknown.
-type handledBatch struct {
-	Changes int   `json:"changes"`
-	Millis  int64 `json:"ms"`
-}
-
-func (b sentBatch) handledAt(now time.Time) handledBatch {
-	if b.changes == 0 {
-		return handledBatch{}
-	}
-	return handledBatch{Changes: b.changes, Millis: now.Sub(b.at).Milliseconds()}
-}
-
 // nextSize returns the size limit for the batch after b, which should take half of the lease. Only a
 // lapsed lease lowers the limit, because a reader that pauses between polls gains nothing from
 // smaller batches. own is the reader's entry in the roster before this poll.
 func (b sentBatch) nextSize(now time.Time, lease time.Duration, own readerLease, hasLapsed bool) int {
 	target := lease / 2
+	firstSize := nextBatchSize(batchChanges, 1, assumedPerChange, target)
 	switch {
 	case b.limit == 0:
-		return nextBatchSize(batchChanges, 1, assumedPerChange, target)
+		return firstSize
 	case b.changes == 0:
 		return b.limit
 	}
@@ -58,26 +46,22 @@ func (b sentBatch) nextSize(now time.Time, lease time.Duration, own readerLease,
 	case hasLapsed:
 		// A short batch says little about the reader's speed. If it was too large, further lapses show that.
 		return max(size, b.limit/batchGrowth)
+	case took < lease*3/4:
+		// Most of the time may be a pause or a fixed cost, which a larger batch does not prolong.
+		size = max(size, min(b.changes+1, batchChanges))
 	}
-	// Renewals may have prolonged the lease, but the libraries stop them after HandleWithin.
-	left := time.UnixMilli(own.Until).Sub(now) - heartbeatEvery
-	spare := min(left-lease/4, max(lease, HandleWithin)*3/4-took)
-	if spare > 0 {
-		size = max(size, min(b.handledAt(now).grown(own.Handled, spare, lease*3/4), batchChanges))
+	// After a lapse, batches return to their first size as fast as the reader's time allows. Beyond that
+	// size, renewals don't count, because a long batch delays a hand-over.
+	allowed := lease
+	if b.isRenewed(own, lease) {
+		allowed = max(lease, HandleWithin) // the libraries renew for that long
 	}
-	return max(size, b.limit)
+	regained := min(nextBatchSize(b.limit, b.changes, took, allowed*3/4), firstSize)
+	return max(size, regained, b.limit)
 }
 
-// grown returns the size of a batch that takes up to spare longer than b. Most of b's time may be a pause
-// or a fixed cost, which a larger batch does not prolong. The difference from the batch before b shows
-// what the changes themselves cost. They may take up to workMax, because a long batch delays a hand-over.
-func (b handledBatch) grown(before handledBatch, spare, workMax time.Duration) int {
-	added := b.Changes - before.Changes
-	if before.Changes == 0 || added <= 0 {
-		return b.Changes + 1
-	}
-	perChange := max(time.Duration(b.Millis-before.Millis)*time.Millisecond/time.Duration(added), time.Millisecond)
-	// A small difference is mostly noise, so it allows only a small step.
-	step := min(int(spare/perChange), batchGrowth*added)
-	return min(b.Changes+step, int(workMax/perChange))
+// isRenewed reports whether the reader has prolonged its lease since it got b. The margin is for the
+// clocks of different members.
+func (b sentBatch) isRenewed(own readerLease, lease time.Duration) bool {
+	return time.UnixMilli(own.Until).Sub(b.at) > lease+2*heartbeatEvery
 }

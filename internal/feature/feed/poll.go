@@ -104,11 +104,7 @@ func (g GroupManager) Poll(ctx context.Context, p PollRequest, check func() erro
 		r.last = handled.batch
 	}
 	hasLapsed := handled != nil && confirmed == ""
-	now := g.Cluster.TimeOfDay().Latest
-	if !hasLapsed {
-		r.claim.handled = r.last.handledAt(now)
-	}
-	r.reader.changesMax = r.last.nextSize(now, p.Lease, readers.leaseOf(r.id), hasLapsed)
+	r.reader.changesMax = r.last.nextSize(g.Cluster.TimeOfDay().Latest, p.Lease, readers.leaseOf(r.id), hasLapsed)
 	r.reader.pageKeysMax = r.reader.changesMax
 	switch err := r.read(ctx, p); {
 	case err == error(errLeaseLost):

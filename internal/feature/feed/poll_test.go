@@ -206,7 +206,7 @@ func TestBatchesGrowAgainForAReaderThatPausesForMostOfItsLease(t *testing.T) {
 		for range 10 {
 			time.Sleep(p.Lease * 2 / 3)
 			before := n
-			if n = len(p.handle().Changes); n <= before && n < batchChanges {
+			if n = len(p.handle().Changes); n <= before {
 				t.Fatalf("after a batch of %d changes comes one of %d", before, n)
 			}
 		}
@@ -441,29 +441,69 @@ func TestBatchesAreBackWithinAFewPollsAfterALateOne(t *testing.T) {
 	for name, c := range map[string]struct {
 		lease, perBatch, perChange time.Duration
 		spend                      func(*pollerOf, time.Duration)
+		polls                      int
 	}{
-		"a third of the lease":      {time.Minute, 20 * time.Second, time.Millisecond, pauses},
-		"two thirds of the lease":   {time.Minute, 40 * time.Second, 10 * time.Millisecond, pauses},
-		"half of a renewed lease":   {LeaseMin, 5 * time.Second, time.Millisecond, renews},
-		"most of a renewed lease":   {LeaseMin, 9 * time.Second, time.Millisecond, renews},
-		"six times a renewed lease": {LeaseMin, time.Minute, 10 * time.Millisecond, renews},
+		"a third of the lease":      {time.Minute, 20 * time.Second, time.Millisecond, pauses, 6},
+		"half of the lease":         {time.Minute, 30 * time.Second, 10 * time.Millisecond, pauses, 12},
+		"half of a renewed lease":   {LeaseMin, 5 * time.Second, time.Millisecond, renews, 3},
+		"most of a renewed lease":   {LeaseMin, 9 * time.Second, time.Millisecond, renews, 3},
+		"six times a renewed lease": {LeaseMin, time.Minute, 10 * time.Millisecond, renews, 3},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSmallStore()
 			s.change(1000)
 			p := s.poller(t, "a")
 			p.Lease = c.lease
-			p.handle()
+			first := len(p.handle().Changes)
 			sizes := []int{len(p.lapse().Changes)}
-			for i := range 6 {
+			for i := range c.polls {
 				c.spend(p, c.perBatch+time.Duration(sizes[i])*c.perChange)
 				sizes = append(sizes, len(p.handle().Changes))
 			}
-			if sizes[0] != 1 || sizes[6] != batchChanges {
-				t.Errorf("with a cost per batch of %s, the batches have %v changes", name, sizes)
+			if sizes[0] != 1 || sizes[c.polls] < first {
+				t.Errorf("with a cost per batch of %s, the batches have %v changes, and the first had %d", name, sizes, first)
 			}
 		})
 	}
+}
+
+// Such a reader sleeps less after a larger batch, so its changes seem to cost nothing at first.
+func TestBatchesOfAReaderOnAFixedScheduleFitIntoItsLease(t *testing.T) {
+	for _, perChange := range []time.Duration{100 * time.Millisecond, 230 * time.Millisecond, 400 * time.Millisecond} {
+		for _, every := range []time.Duration{2 * time.Second, 4 * time.Second, 7 * time.Second} {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSmallStore()
+				s.change(1000)
+				p := s.poller(t, "a")
+				p.Lease = LeaseMin
+				for range 20 {
+					took := time.Duration(len(p.handle().Changes)) * perChange
+					if took >= p.Lease {
+						t.Errorf("with a poll every %v and %v for a change, a batch takes %v", every, perChange, took)
+						return
+					}
+					time.Sleep(max(took, every))
+				}
+			})
+		}
+	}
+}
+
+// A long batch delays the hand-over of its partitions.
+func TestRenewalsDontMakeBatchesEverLonger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallStore()
+		s.change(1000)
+		p := s.poller(t, "a")
+		p.Lease = LeaseMin
+		for range 40 {
+			took := time.Duration(len(p.handle().Changes)) * 500 * time.Millisecond
+			if took > p.Lease*3/4 {
+				t.Fatalf("a batch takes %v", took)
+			}
+			p.work(took)
+		}
+	})
 }
 
 func TestBatchesOfASlowReaderStayWithinTheTimeForWhichItRenews(t *testing.T) {

@@ -33,8 +33,6 @@ type readerLease struct {
 	Confirmed string `json:"confirmed,omitempty"`
 	// Joined is the number of a polling reader's first heartbeat.
 	Joined uint64 `json:"joined,omitempty"`
-	// Handled is the batch that the last poll has acknowledged. It only serves to size later batches.
-	Handled handledBatch `json:"handled,omitzero"`
 }
 
 func (s readerLease) polls() bool { return s.Request != "" }
@@ -107,7 +105,6 @@ func (r groupRoster) heartbeat(
 type pollClaim struct {
 	request, confirmed string
 	lease              time.Duration
-	handled            handledBatch
 }
 
 // pollHeartbeat is like heartbeat, for a polling reader. A poll's first heartbeat resumes with the
@@ -126,7 +123,6 @@ func (r groupRoster) pollHeartbeat(
 	}
 	next, own, share = r.heartbeat(id, held, partitions)
 	own.Request, own.Confirmed = c.request, c.confirmed
-	own.Handled = c.handled
 	own.Joined = cmp.Or(before.Joined, own.Beat)
 	own.Until = pollLeaseEnd(now, c.lease)
 	next.Readers[next.indexOf(id)] = own
