@@ -76,6 +76,7 @@ func (c *call) fillTicket(on account.Range) {
 		exemptions := exempt.Of(c.ctx)
 		c.ticket.IsRateExempt = exemptions.Has(exempt.RequestRate)
 		c.ticket.IsTimer = exemptions.Has(exempt.SharedRate)
+		c.ticket.IsMessage = exemptions.Has(exempt.OfMessages)
 	}
 	c.ticket.IsAttempt = c.isRedisAttempt()
 	if c.op.timeout != nil {

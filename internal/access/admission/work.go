@@ -49,6 +49,8 @@ type Ticket struct {
 	IsRateExempt bool
 	// IsTimer marks the member's read or write of an entity's record for a timer.
 	IsTimer bool
+	// IsMessage marks a request that the member makes to deliver a message between entities.
+	IsMessage bool
 	// IsAttempt marks a request that its front end repeats after a refusal. The front end counts only
 	// the refusal that it passes on to its client.
 	IsAttempt bool

@@ -13,9 +13,20 @@ import (
 // limitSet holds the rate limits by name. Its maps are immutable.
 type limitSet struct {
 	users, bucketTypes map[string]*rateLimit
-	// timers has a second limit for each of bucketTypes. A backlog of timers keeps its balance at zero,
-	// so with a common one it would get all other requests refused.
-	timers map[string]*rateLimit
+	// timers and messages have further limits for each of bucketTypes. A backlog of entities' timers or
+	// messages keeps its balance at zero, so with a common one it would get all other requests refused.
+	timers, messages map[string]*rateLimit
+}
+
+// typesFor returns the limits of the bucket types that apply to t.
+func (s *limitSet) typesFor(t admission.Ticket) map[string]*rateLimit {
+	switch {
+	case t.IsTimer:
+		return s.timers
+	case t.IsMessage:
+		return s.messages
+	}
+	return s.bucketTypes
 }
 
 // SetRates replaces all rate limits. A rate of 0 is no limit. An unchanged limit keeps its balance.
@@ -25,6 +36,7 @@ func (p *Pacer) SetRates(users, bucketTypes map[string]int) {
 		users:       updateLimits(old.users, users),
 		bucketTypes: updateLimits(old.bucketTypes, bucketTypes),
 		timers:      updateLimits(old.timers, bucketTypes),
+		messages:    updateLimits(old.messages, bucketTypes),
 	})
 }
 

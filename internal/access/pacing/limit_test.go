@@ -108,6 +108,29 @@ func TestTimersHaveABalanceOfTheirOwn(t *testing.T) {
 	})
 }
 
+func TestMessagesHaveABalanceOfTheirOwn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(2, Discard)
+		p.SetRates(nil, map[string]int{"slow": 10})
+		for _, ticket := range []admission.Ticket{{IsMessage: true}, {IsTimer: true}, {}} {
+			ticket.BucketType = "slow"
+			passed := 0
+			for range 15 {
+				if p.Arrive(ticket) == nil {
+					passed++
+				}
+			}
+			if passed != 10 {
+				t.Errorf("%d requests have passed with %+v", passed, ticket)
+			}
+			ticket.IsRateExempt = true
+			if err := p.Arrive(ticket); err != nil {
+				t.Errorf("an exempt write is refused: %v", err)
+			}
+		}
+	})
+}
+
 func TestLeasesDoNotShutOutOtherRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(2, Discard)

@@ -61,16 +61,17 @@ func (p *Pacer) Arrive(t admission.Ticket) *replica.Error {
 	if !t.IsInternal { // services poll their timers all the time, and are no neighbour for that
 		p.sharing.see(t.Tenant)
 	}
-	user, bucketType := p.limitsOf(t)
+	limits := p.limits.Load()
+	user, bucketType := limits.users[t.User], limits.typesFor(t)[t.BucketType]
 	if user == nil && bucketType == nil && len(t.OtherTypes) == 0 || t.PaysLater {
 		return nil
-	}
-	if t.IsTimer {
-		return p.takeForTimer(t)
 	}
 	if t.IsRateExempt {
 		bucketType.charge(1)
 		return nil
+	}
+	if t.IsTimer {
+		return p.takeForTimer(t, bucketType)
 	}
 	if t.Lease != "" && p.AllowLease(t) {
 		p.ChargeLease(t)
@@ -81,12 +82,7 @@ func (p *Pacer) Arrive(t admission.Ticket) *replica.Error {
 
 // takeForTimer charges t to the balance of its type's timers. A refusal is lasting, so that the local
 // client does not retry it: the entity's calls and messages would have to wait meanwhile.
-func (p *Pacer) takeForTimer(t admission.Ticket) *replica.Error {
-	timers := p.limits.Load().timers[t.BucketType]
-	if t.IsRateExempt {
-		timers.charge(1)
-		return nil
-	}
+func (p *Pacer) takeForTimer(t admission.Ticket, timers *rateLimit) *replica.Error {
 	if timers.take(1) {
 		return nil
 	}
@@ -121,9 +117,10 @@ func (p *Pacer) ChargeLease(t admission.Ticket) {
 func (p *Pacer) takeAll(t admission.Ticket) *replica.Error {
 	limits := p.limits.Load()
 	user := limits.users[t.User]
+	typeLimits := limits.typesFor(t)
 	types := append([]string{t.BucketType}, t.OtherTypes...)
 	taken := 0
-	for taken < len(types) && limits.bucketTypes[types[taken]].take(1) {
+	for taken < len(types) && typeLimits[types[taken]].take(1) {
 		taken++
 	}
 	verdict := admission.RefusedUserRate
@@ -134,11 +131,11 @@ func (p *Pacer) takeAll(t admission.Ticket) *replica.Error {
 		return nil
 	}
 	for _, name := range types[:taken] {
-		limits.bucketTypes[name].charge(-1)
+		typeLimits[name].charge(-1)
 	}
 	retryAfter := user.retryAfter(t.Work)
 	for _, name := range types[taken:] {
-		retryAfter = max(retryAfter, limits.bucketTypes[name].retryAfter(1))
+		retryAfter = max(retryAfter, typeLimits[name].retryAfter(1))
 	}
 	return p.refuse(t, verdict, retryAfter)
 }

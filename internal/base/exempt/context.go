@@ -15,6 +15,8 @@ const (
 	// SharedRate is the balance of a request_rate that ordinary requests share. An exempt request, which
 	// may also be a read, uses the balance of timers instead.
 	SharedRate
+	// OfMessages is like SharedRate, but the request uses the balance of entities' messages.
+	OfMessages
 )
 
 // Has reports whether l contains the given limit.

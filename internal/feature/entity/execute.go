@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/base/exempt"
 	"github.com/ringd/ringd/internal/base/idreuse"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
@@ -52,6 +53,9 @@ func (r *serviceRunner) runCall(
 	defer cancel()
 	if ctx.Err() != nil {
 		return replica.CallAnswer{}, errNotBegun
+	}
+	if t.Target == replica.TargetMessages {
+		ctx = exempt.From(ctx, exempt.OfMessages)
 	}
 	ctx, end := r.host.tracer.BeginCall(ctx, t.traceparent, r.def.Name, t.Method)
 	var answer replica.CallAnswer

@@ -3,9 +3,11 @@ package entity
 import (
 	"bytes"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/exempt"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -186,6 +188,10 @@ func (w *groupCommit) confirm() error {
 	}
 	ctx, cancel := e.runner.contextUntil(deadline)
 	defer cancel()
+	hasClientCall := slices.ContainsFunc(w.calls, func(c completedCall) bool { return c.Target != replica.TargetMessages })
+	if !hasClientCall {
+		ctx = exempt.From(ctx, exempt.OfMessages)
+	}
 	e.storing.Lock()
 	defer e.storing.Unlock()
 	if w.needsWrite {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/exempt"
 	"github.com/ringd/ringd/internal/format/mailbox"
 	"github.com/ringd/ringd/replica"
 )
@@ -98,7 +99,7 @@ func (h *Host) getOutbox(s mailbox.Sender) (mailbox.Outbox, error) {
 	if h.router.IsMirror(s.BucketType) {
 		return nil, errMirror // a mirror may be behind
 	}
-	ctx, cancel := context.WithTimeout(h.ctx, replica.DefaultTimeout)
+	ctx, cancel := context.WithTimeout(exempt.From(h.ctx, exempt.OfMessages), replica.DefaultTimeout)
 	defer cancel()
 	found, err := h.client.BucketType(s.BucketType).Bucket(s.From.Service).Get(ctx, s.From.Key)
 	if found.Context == nil && err != nil {

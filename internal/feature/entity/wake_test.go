@@ -1,7 +1,9 @@
 package entity
 
 import (
+	"maps"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -34,6 +36,31 @@ func TestBothWritesOfAnOverdueTimerAreExemptFromTheRate(t *testing.T) {
 		w.pass(time.Second)
 		w.hasNotes("k", "t")
 		w.hasExemptions("k", 0, ofTimer, ofTimer) // the first write is that of the call
+	})
+}
+
+// Timers can send messages faster than a request_rate lets them arrive. That must not get clients refused.
+func TestMessagesHaveABalanceOfTheirOwn(t *testing.T) {
+	withMessages(t, func(w *world) {
+		senders := []string{"a", "b", "c"}
+		w.setFaults(func(op) fault { return fault{delay: 10 * time.Millisecond} }) // so that deliveries share a write
+		var calls sync.WaitGroup
+		for _, key := range senders {
+			calls.Go(func() { w.do(key, "send to "+key, "") })
+		}
+		calls.Wait()
+		w.hasDrained("a", "b", "c", "to")
+		w.locked(func() {
+			shared := make(map[string]int)
+			for _, o := range w.ops {
+				if o.place == at(o.key) && !o.exemptions.Has(exempt.SharedRate|exempt.OfMessages) {
+					shared[o.key]++
+				}
+			}
+			if want := map[string]int{"a": 2, "b": 2, "c": 2}; !maps.Equal(shared, want) { // each call reads and writes
+				t.Errorf("requests that use the balance of clients: %v, want %v", shared, want)
+			}
+		})
 	})
 }
 
