@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/format/term"
+	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 )
@@ -36,6 +37,23 @@ func TestValueWithTwoListsRefusesQueriesUntilItIsReplaced(t *testing.T) {
 	b.do(replicated("people/b", `{"city":"Bern","age":[1,2,3]}`, foreign(4), foreign(2)))
 	b.equal("entries after a new value", b.settleIndexes(), 5)
 	b.equal("the page", summaryOf(b.do(scanOf("people", "city,age"))), "5 []")
+}
+
+// Only a write removes an expired sibling, so it may be stored for a long time.
+func TestExpiredValueWithTwoListsRefusesNoQuery(t *testing.T) {
+	const expiry = 1000
+	b := newOwner(t)
+	b.indexPeopleBy("city,age")
+	lists := []byte(`{"city":["Bern","Oslo"],"age":[1,2]}`)
+	o := causal.Write(causal.Object{}, causal.Context{}, causal.Sibling{Dot: foreign(1), Value: lists, ValueSize: len(lists), Expiry: expiry})
+	b.do(replica.Store{Key: keyNamed("people/a"), Object: causal.AppendObject(nil, o)})
+	b.do(replicated("people/a", `{"city":"Bern","age":1}`, foreign(2)))
+	scan := scanOf("people", "city,age")
+	scan.Range.Keys = expect.Got(term.NewLeading("city,age", map[string][]byte{"city": []byte("Bern")}))(t).Entries(term.Condition{}.Entries())
+	scan.ExpiredBy = expiry - 1
+	b.equal("entries before the expiry", len(b.do(scan).(replica.MemberPage).Entries), 0)
+	scan.ExpiredBy = expiry
+	b.equal("the page afterwards", summaryOf(b.do(scan)), "1 []")
 }
 
 // With -v, the test prints how many entries and records a page of 20 reads.

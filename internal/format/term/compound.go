@@ -1,8 +1,10 @@
 package term
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -22,8 +24,12 @@ import (
 // field. A spelling is empty unless the term is a text that reads as a number. Such a text lies among
 // the numbers of its value, so that a query reads one range, and its spelling tells "1.1" from "1.10".
 
-// kindHash begins the code of a long leading text.
-const kindHash = "h"
+const (
+	// kindHash begins the code of a long leading text.
+	kindHash = "h"
+	// kindRefused begins a refusedCode, which lies before all tuples.
+	kindRefused = "!"
+)
 
 // appendLeading appends the beginning of the codes of all tuples with the given leading terms. These need
 // no order, so a hash stands for a long text, and a query never has to read values to tell two of them apart.
@@ -68,12 +74,18 @@ func (c SortCode) Last() SortCode {
 	return SortCode(part)
 }
 
-// CodeOfRefused is the only code of a value that a put would refuse for a compound index. Such a value is
-// older than the index, or was restored. Queries can't find it, so they fail while their bucket has this code.
-const CodeOfRefused SortCode = "!"
+// refusedCode returns the only code of a value that a put would refuse for a compound index. Such a value is
+// older than the index, or was restored. Queries can't find it, so they fail until it is gone or has expired.
+// The codes sort by the expiry, which is in Unix milliseconds, or 0 for never.
+func refusedCode(expiry int64) SortCode {
+	return SortCode(fmt.Sprintf("%s%016x", kindRefused, cmp.Or(expiry, math.MaxInt64)))
+}
 
-// EntriesOfRefused returns the range of the entries with CodeOfRefused.
-func EntriesOfRefused() replica.KeyRange { return replica.PrefixRange(CodeOfRefused.Entry("")) }
+// EntriesOfRefused returns the range of the entries of values that a put would refuse, and that have not
+// expired by the given time.
+func EntriesOfRefused(expiredBy int64) replica.KeyRange {
+	return replica.KeyRange{From: refusedCode(max(expiredBy, 0) + 1).Entry(""), To: replica.PrefixRange(kindRefused).To}
+}
 
 // ErrRefused returns the error of a query whose index has the given entry in EntriesOfRefused.
 func ErrRefused(index, entry string) *replica.Error {

@@ -22,8 +22,9 @@ func isMeta(field string) bool { return strings.HasPrefix(field, metaPrefix) }
 type Values []parsedValue
 
 type parsedValue struct {
-	meta []causal.Meta
-	json gjson.Result // zero if the value is not JSON
+	meta   []causal.Meta
+	expiry int64
+	json   gjson.Result // zero if the value is not JSON
 }
 
 // ValuesOf returns the values of the siblings, and skips tombstones. The caller must have loaded
@@ -34,7 +35,7 @@ func ValuesOf(siblings []causal.Sibling) (values Values) {
 		if s.Tombstone {
 			continue
 		}
-		v := parsedValue{meta: s.Meta}
+		v := parsedValue{meta: s.Meta, expiry: s.Expiry}
 		// Validate with encoding/json: gjson parses malformed texts too, and its own validation has no limit of depth.
 		if text := bytes.TrimPrefix(s.Value, []byte("\ufeff")); json.Valid(text) {
 			v.json = gjson.ParseBytes(text)
@@ -120,7 +121,7 @@ func (values Values) entries(index string) iter.Seq2[SortCode, Term] {
 		last := strings.Count(index, ",")
 		for i := range values {
 			tuples, err := values[i].tuples(index)
-			if err != nil && !yield(CodeOfRefused, Term{}) {
+			if err != nil && !yield(refusedCode(values[i].expiry), Term{}) {
 				return
 			}
 			for _, t := range tuples {

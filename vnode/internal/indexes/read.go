@@ -202,7 +202,7 @@ func (ix *Indexes) checkNoneRefused(m *replica.Range, scan records.ScanFunc) err
 		return nil
 	}
 	refused := *m
-	refused.Keys = term.EntriesOfRefused()
+	refused.Keys = term.EntriesOfRefused(ix.view.TimeReached.UnixMilli())
 	refused.Limit = 1
 	names, err := ix.names(&refused, scan)
 	if len(names) > 0 {

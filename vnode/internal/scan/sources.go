@@ -115,7 +115,7 @@ func (s *search) readMemberIndex(scan scanFunc, c *cursor) {
 func (s *search) findRefused(scan scanFunc, c *cursor) {
 	r := s.request
 	refused := r.Range
-	refused.Keys = term.EntriesOfRefused()
+	refused.Keys = term.EntriesOfRefused(r.ExpiredBy)
 	var err error
 	if c.isMemberWide {
 		err = memberindex.Scan(scan, &refused, func(e memberindex.Entry) bool {
