@@ -184,6 +184,18 @@ func TestImportKeepsNewerValuesUnderLastWriteWins(t *testing.T) {
 	}
 	mentions(t, out+errOut, "20 stored, 2 failed", "key last: the key has another value")
 	expect("new")
+
+	// A read that fails does not show that the key is absent.
+	s.member.setHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
+		if string(r.GetGet().GetKey().GetKey()) == "last" {
+			return fakecluster.Refuse(codes.InvalidArgument, "unreadable")
+		}
+		return nil
+	})
+	_, out, errOut = s.run(append(args, "--from-start")...)
+	mentions(t, out+errOut, "20 stored, 2 failed", "unreadable")
+	s.member.setHook(func(*ringdv1.PipelineRequest) *ringdv1.ErrorDetail { return nil })
+	expect("new")
 	s.ok(append(args, "--overwrite")...)
 	expect("old")
 }
