@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/format/term"
-	"github.com/ringd/ringd/internal/testing/expect"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
 )
@@ -49,7 +48,11 @@ func TestExpiredValueWithTwoListsRefusesNoQuery(t *testing.T) {
 	b.do(replica.Store{Key: keyNamed("people/a"), Object: causal.AppendObject(nil, o)})
 	b.do(replicated("people/a", `{"city":"Bern","age":1}`, foreign(2)))
 	scan := scanOf("people", "city,age")
-	scan.Range.Keys = expect.Got(term.NewLeading("city,age", map[string][]byte{"city": []byte("Bern")}))(t).Entries(term.Condition{}.Entries())
+	leading, err := term.NewLeading("city,age", map[string][]byte{"city": []byte("Bern")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	scan.Range.Keys = leading.Entries(term.Condition{}.Entries())
 	scan.ExpiredBy = expiry - 1
 	b.equal("entries before the expiry", len(b.do(scan).(replica.MemberPage).Entries), 0)
 	scan.ExpiredBy = expiry

@@ -210,7 +210,7 @@ func TestARetryLearnsTheOutcome(t *testing.T) {
 		"a compare-and-set":        {func(r *transactor) proto.Message { return r.swap("key", "mine") }, empty, unmet},
 		"a patch":                  {func(*transactor) proto.Message { return keyedPatch("key") }, empty, "invalid"},
 		"a JSON Patch":             {func(*transactor) proto.Message { return keyedIncrement() }, empty, "invalid"},
-		"a patch in a transaction": {func(*transactor) proto.Message { return inTransaction(keyedIncrement()) }, empty, unmet},
+		"a patch in a transaction": {func(*transactor) proto.Message { return inTransaction(keyedIncrement()) }, empty, "invalid"},
 		"a transaction":            {func(*transactor) proto.Message { return keyedTransaction("key", "mine") }, empty, "ok"},
 		"a transfer":               {func(r *transactor) proto.Message { return keyedDeletion(r.read().Siblings[0].Version) }, empty, "ok"},
 	} {
