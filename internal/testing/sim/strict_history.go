@@ -65,29 +65,56 @@ type deadEnds struct {
 	lastRead map[string]time.Time
 	// versions has the known versions of the writes that have succeeded, in order.
 	versions []causal.Ballot
+	// removes has, for a deletion, the highest version that no other call can have removed.
+	removes map[*strictCall]causal.Ballot
 }
 
 func deadEndsOf(calls []modelCall) deadEnds {
-	d := deadEnds{lastRead: make(map[string]time.Time)}
-	for _, c := range calls {
+	d := deadEnds{lastRead: make(map[string]time.Time), removes: make(map[*strictCall]causal.Ballot)}
+	for i, c := range calls {
 		if value := c.result.value; c.isGet && value != "" {
 			d.lastRead[value] = latest(d.lastRead[value], c.began)
 		}
 		if !c.isGet && c.outcome == succeeded && c.version != 0 {
 			d.versions = append(d.versions, c.version)
+			if deletion := onlyRemover(calls, i); deletion != nil {
+				d.removes[deletion] = max(d.removes[deletion], c.version)
+			}
 		}
 	}
 	slices.Sort(d.versions)
 	return d
 }
 
+// onlyRemover returns the deletion that must come after the put calls[i], or nil. That is so if a later read finds
+// no value, and no other call can be the reason.
+func onlyRemover(calls []modelCall, i int) (deletion *strictCall) {
+	put := calls[i]
+	miss := slices.IndexFunc(calls[i:], func(c modelCall) bool { return c.isGet && c.result.value == "" && c.began.After(put.until) })
+	if miss < 0 {
+		return nil
+	}
+	for _, c := range calls {
+		removes := !c.isGet && c.outcome != refused && (c.write.Delete || c.write.Expiry != 0)
+		if !removes || c.until.Before(put.began) || c.began.After(calls[i+miss].until) {
+			continue
+		}
+		if deletion != nil || !c.write.Delete {
+			return nil
+		}
+		deletion = c.strictCall
+	}
+	return deletion
+}
+
 // has reports whether the step of c from one state to the next is a dead end. No value is written
-// twice, so none may end before its last read. Versions grow, so none may be skipped.
+// twice, so none may end before its last read. Versions grow, so none may be skipped. And no deletion may
+// come before the value that it has to remove.
 func (d deadEnds) has(from modelState, c modelCall, to modelState) bool {
 	endsEarly := to.value != from.value && d.lastRead[from.value].After(c.until)
 	lower, _ := slices.BinarySearch(d.versions, to.version)
 	skipsVersion := lower > 0 && d.versions[lower-1] > from.version
-	return endsEarly || skipsVersion
+	return endsEarly || skipsVersion || d.removes[c.strictCall] > to.version
 }
 
 // modelCalls returns the calls that tell something about the key, or may have changed it.
@@ -131,14 +158,15 @@ func (k *strictKey) noteDeadline(request causal.RequestID, deadline time.Time) {
 // effect any more. No leader proposes a write after its deadline, and the next successful write
 // includes or supersedes all earlier proposals.
 func (k *strictKey) settledBy(i int) time.Time {
+	by := k.w.now
 	if c := k.calls[i]; !c.ended.IsZero() {
 		for _, next := range k.calls[i+1:] {
-			if !next.isGet && next.outcome == succeeded && next.began.After(c.deadline) {
-				return next.ended
+			if !next.isGet && next.outcome == succeeded && next.began.After(c.deadline) && next.ended.Before(by) {
+				by = next.ended
 			}
 		}
 	}
-	return k.w.now
+	return by
 }
 
 // valueObservation is when a client has first learned of a value.
