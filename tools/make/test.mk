@@ -56,10 +56,11 @@ integration: ## under the race detector: unit tests with goroutines, and cluster
 integration.unit = $(RACE_ENV) $(TEST) $(RACE) $(RACE_SKIP) $(CONCURRENT)
 # Clusters miss their deadlines if they compete for the cores with a compiler, or with too many other clusters.
 # So "go list" compiles all their tests first. One package alone would leave the cores idle for half of the time.
+# The tests of ringctl take over a quarter of an hour on two cores.
 #: clusters in one process
 integration.clusters = \
 	$(RACE_ENV) $(GO) list $(RACE) -test -export $(INTEGRATION) >/dev/null && \
-	$(RACE_ENV) $(TEST) $(RACE) -p 2 -parallel 3 $(INTEGRATION)
+	$(RACE_ENV) $(TEST) $(RACE) -timeout 35m -p 2 -parallel 3 $(INTEGRATION)
 
 e2e: ## clusters of real processes: the parts clusters and jepsen; some tests need root, to cut networks and to mount file systems
 	$(call run-parts,clusters jepsen)
