@@ -46,8 +46,9 @@ RACE_SKIP := -skip 'TestCrashAtEverySync/seed_[1-9]'
 
 .PHONY: test-long integration e2e nightly nightly-faults nightly-simulated stress
 
+# In .ci/run, these tests get only the CPU time that clusters leave.
 test-long: ## the exhaustive models, all fixed seeds of the simulation, and all rounds of the property tests
-	$(TEST) $(SEQUENTIAL) $(MODELS) ./storage/pebblestore
+	$(TEST) -timeout 40m $(SEQUENTIAL) $(MODELS) ./storage/pebblestore
 
 integration: ## under the race detector: unit tests with goroutines, and clusters in one process
 	$(call run-parts,unit clusters)
