@@ -10,13 +10,13 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// A tuple has a term for each field of a compound index. As in MongoDB, the fields inside one array take their
+// A termTuple has a term for each field of a compound index. As in MongoDB, the fields inside one array take their
 // terms from the same element. Apart from those, only one field may have several terms, because the number of
 // tuples would otherwise be a product.
-type tuple [replica.IndexFieldsMax]Term
+type termTuple [replica.IndexFieldsMax]Term
 
-// A column is a field of an index, as seen from a part of a value.
-type column struct {
+// A fieldPath is a field of an index, as seen from a part of a value.
+type fieldPath struct {
 	position int
 	// path is what remains of the field's name.
 	path string
@@ -30,31 +30,31 @@ type tupleMaker struct {
 }
 
 // tuples returns the tuples that v has in a compound index, or the reason why a put refuses v.
-func (v *parsedValue) tuples(index string) ([]tuple, error) {
+func (v *parsedValue) tuples(index string) ([]termTuple, error) {
 	m := tupleMaker{value: v, index: index, fields: replica.IndexFields(index)}
-	columns := make([]column, len(m.fields))
+	paths := make([]fieldPath, len(m.fields))
 	for i, field := range m.fields {
-		columns[i] = column{i, field}
+		paths[i] = fieldPath{i, field}
 	}
-	return m.within(v.json, columns)
+	return m.within(v.json, paths)
 }
 
-// within returns the tuples of a part of the value. They have terms only in the given columns.
-func (m tupleMaker) within(part gjson.Result, columns []column) (tuples []tuple, refusal error) {
+// within returns the tuples of a part of the value. They have terms only in the fields of the given paths.
+func (m tupleMaker) within(part gjson.Result, paths []fieldPath) (tuples []termTuple, refusal error) {
 	several := ""
-	for len(columns) > 0 {
-		var group []column
-		var found []tuple
+	for len(paths) > 0 {
+		var group []fieldPath
+		var found []termTuple
 		var err error
-		array, inside := sharedArray(part, columns)
+		array, inside := sharedArray(part, paths)
 		if len(inside) > 1 {
 			group = inside
 			found, err = m.ofElements(array, inside)
 		} else {
-			group = columns[:1]
-			found, err = m.ofColumn(part, columns[0])
+			group = paths[:1]
+			found, err = m.ofField(part, paths[0])
 		}
-		switch field := m.fields[columns[0].position]; {
+		switch field := m.fields[paths[0].position]; {
 		case err != nil:
 			refusal = cmp.Or(refusal, err)
 		case len(found) == 0:
@@ -68,7 +68,7 @@ func (m tupleMaker) within(part gjson.Result, columns []column) (tuples []tuple,
 		default:
 			tuples = combine(tuples, found, group)
 		}
-		columns = without(columns, group)
+		paths = without(paths, group)
 	}
 	if refusal != nil {
 		return nil, refusal
@@ -76,7 +76,7 @@ func (m tupleMaker) within(part gjson.Result, columns []column) (tuples []tuple,
 	return tuples, nil
 }
 
-func (m tupleMaker) ofColumn(part gjson.Result, c column) ([]tuple, error) {
+func (m tupleMaker) ofField(part gjson.Result, c fieldPath) ([]termTuple, error) {
 	var terms []Term
 	if field := m.fields[c.position]; isMeta(field) {
 		terms = m.value.appendTerms(nil, field)
@@ -86,19 +86,19 @@ func (m tupleMaker) ofColumn(part gjson.Result, c column) ([]tuple, error) {
 	if len(terms) > PerIndexMax {
 		return nil, errTooManyTerms(len(terms), m.index)
 	}
-	tuples := make([]tuple, len(terms))
+	tuples := make([]termTuple, len(terms))
 	for i, t := range terms {
 		tuples[i][c.position] = t
 	}
 	return tuples, nil
 }
 
-func (m tupleMaker) ofElements(array gjson.Result, columns []column) (tuples []tuple, _ error) {
+func (m tupleMaker) ofElements(array gjson.Result, paths []fieldPath) (tuples []termTuple, _ error) {
 	for _, element := range array.ForEach {
 		if element.IsArray() {
 			continue
 		}
-		found, err := m.within(element, columns)
+		found, err := m.within(element, paths)
 		if err != nil {
 			return nil, err
 		}
@@ -110,15 +110,15 @@ func (m tupleMaker) ofElements(array gjson.Result, columns []column) (tuples []t
 	return tuples, nil
 }
 
-// sharedArray returns the array that has all terms of the first column, if there is one. It also returns the
-// columns of which the same is true, with their paths inside its elements.
-func sharedArray(part gjson.Result, columns []column) (array gjson.Result, inside []column) {
-	head, _, _ := strings.Cut(columns[0].path, ".")
-	mayShare := func(c column) bool { return part.IsArray() || strings.HasPrefix(c.path, head) }
-	if !slices.ContainsFunc(columns[1:], mayShare) {
+// sharedArray returns the array that has all terms of the first path, if there is one. It also returns the
+// paths of which the same is true, as seen from its elements.
+func sharedArray(part gjson.Result, paths []fieldPath) (array gjson.Result, inside []fieldPath) {
+	head, _, _ := strings.Cut(paths[0].path, ".")
+	mayShare := func(c fieldPath) bool { return part.IsArray() || strings.HasPrefix(c.path, head) }
+	if !slices.ContainsFunc(paths[1:], mayShare) {
 		return array, nil
 	}
-	for i, c := range columns {
+	for i, c := range paths {
 		var ends []pathEnd
 		if !isMeta(c.path) {
 			ends = appendEnds(nil, part, c.path)
@@ -129,14 +129,14 @@ func sharedArray(part gjson.Result, columns []column) (array gjson.Result, insid
 		}
 		if isInArray && (i == 0 || ends[0].at.Index == array.Index) {
 			array = ends[0].at
-			inside = append(inside, column{c.position, ends[0].rest})
+			inside = append(inside, fieldPath{c.position, ends[0].rest})
 		}
 	}
 	return array, inside
 }
 
 // combine adds the group's terms in found to those in tuples. One of the two has at most one tuple.
-func combine(tuples, found []tuple, group []column) []tuple {
+func combine(tuples, found []termTuple, group []fieldPath) []termTuple {
 	if len(tuples) == 0 {
 		return found
 	}
@@ -151,11 +151,11 @@ func combine(tuples, found []tuple, group []column) []tuple {
 	return tuples
 }
 
-func without(columns, group []column) []column {
+func without(paths, group []fieldPath) []fieldPath {
 	if len(group) == 1 {
-		return columns[1:]
+		return paths[1:]
 	}
-	return slices.DeleteFunc(slices.Clone(columns), func(c column) bool {
-		return slices.ContainsFunc(group, func(g column) bool { return g.position == c.position })
+	return slices.DeleteFunc(slices.Clone(paths), func(c fieldPath) bool {
+		return slices.ContainsFunc(group, func(g fieldPath) bool { return g.position == c.position })
 	})
 }
