@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/ringd/ringd/internal/format/term"
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/memberindex"
@@ -72,17 +73,22 @@ func (s *search) readRecords(scan scanFunc, c *cursor) {
 
 // readTerms visits a partition's own entries of a secondary index.
 func (s *search) readTerms(scan scanFunc, c *cursor) {
-	r := s.request
-	head, upper := storage.TermsRange(uint32(c.partition), r.Type, r.Index, r.Bucket)
-	if c.rest.To != "" {
-		upper = append(bytes.Clone(head), c.rest.To...)
-	}
-	err := scan(append(head, c.rest.From...), upper, func(key, _ []byte) bool {
-		return s.visit(c, candidate{name: string(key[len(head):]), partition: c.partition})
+	err := s.scanTerms(scan, c.partition, c.rest, func(name string) bool {
+		return s.visit(c, candidate{name: name, partition: c.partition})
 	})
 	if err != nil {
 		s.faults = append(s.faults, Fault{Partition: c.partition, Err: err})
 	}
+}
+
+// scanTerms calls yield for a range of the names of a partition's own entries, until yield returns false.
+func (s *search) scanTerms(scan scanFunc, p ring.PartitionID, names replica.KeyRange, yield func(name string) bool) error {
+	r := s.request
+	head, upper := storage.TermsRange(uint32(p), r.Type, r.Index, r.Bucket)
+	if names.To != "" {
+		upper = append(bytes.Clone(head), names.To...)
+	}
+	return scan(append(head, names.From...), upper, func(key, _ []byte) bool { return yield(string(key[len(head):])) })
 }
 
 // readMemberIndex visits the entries of the member-wide index.
@@ -125,9 +131,8 @@ func (s *search) findRefused(scan scanFunc, c *cursor) {
 			return !r.counts(e)
 		})
 	} else {
-		head, _ := storage.TermsRange(uint32(c.partition), r.Type, r.Index, r.Bucket)
-		err = scan(append(bytes.Clone(head), refused.Keys.From...), append(bytes.Clone(head), refused.Keys.To...), func(key, _ []byte) bool {
-			s.failEach(Fault{Err: term.ErrRefused(r.Index, string(key[len(head):]))})
+		err = s.scanTerms(scan, c.partition, refused.Keys, func(name string) bool {
+			s.failEach(Fault{Err: term.ErrRefused(r.Index, name)})
 			return false
 		})
 	}
