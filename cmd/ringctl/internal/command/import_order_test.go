@@ -186,6 +186,7 @@ func TestImportKeepsNewerValuesUnderLastWriteWins(t *testing.T) {
 	expect("new")
 
 	// A read that fails does not show that the key is absent.
+	s.member.failsBatchGets.Store(true)
 	s.member.setHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
 		if string(r.GetGet().GetKey().GetKey()) == "last" {
 			return fakecluster.Refuse(codes.InvalidArgument, "unreadable")
@@ -194,7 +195,8 @@ func TestImportKeepsNewerValuesUnderLastWriteWins(t *testing.T) {
 	})
 	_, out, errOut = s.run(append(args, "--from-start")...)
 	mentions(t, out+errOut, "20 stored, 2 failed", "unreadable")
-	s.member.setHook(func(*ringdv1.PipelineRequest) *ringdv1.ErrorDetail { return nil })
+	s.member.setHook(nil)
+	s.member.failsBatchGets.Store(false)
 	expect("new")
 	s.ok(append(args, "--overwrite")...)
 	expect("old")

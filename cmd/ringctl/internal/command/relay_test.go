@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -31,6 +32,8 @@ type relay struct {
 	prefix  string
 	address string
 	hook    atomic.Pointer[hook]
+	// failsBatchGets refuses the batches of gets, which are no part of a pipeline.
+	failsBatchGets atomic.Bool
 	// seenWrites has the key and dot of each value that writes has seen.
 	seenWrites map[string]bool
 }
@@ -43,6 +46,9 @@ func (r *relay) forward(_ any, caller grpc.ServerStream) error {
 	name, method, err := methodOf(caller)
 	if err != nil {
 		return err
+	}
+	if name == ringdv1.KV_BatchGet_FullMethodName && r.failsBatchGets.Load() {
+		return status.Error(codes.InvalidArgument, "unreadable")
 	}
 	member, err := r.member.conn.NewStream(caller.Context(), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, name)
 	if err != nil {
