@@ -256,3 +256,19 @@ class Discovery(unittest.TestCase):
             until(lambda: serving(db) == {"m0", "m1"})
 
         self.with_each_library(case)
+
+    def test_error_names_the_address_at_which_another_cluster_answers(self) -> None:
+        def case(library: Any) -> None:
+            given, learned = self.stub("m0"), self.stub("m1")
+            given.listed = learned.listed = [given, learned]
+            db = self.connect(library, [given.address])
+            until(lambda: serving(db) == {"m0", "m1"})
+            given.restart_as("new")
+            learned.shutdown()
+            learned.socket.close()
+            learned.restart_as(None)
+            for _ in range(3):
+                with self.assertRaisesRegex(ringd.Unavailable, f"{given.address}.* no member of the cluster ours.* new client"):
+                    db.bucket("b", timeout=6).get("k")
+
+        self.with_each_library(case)

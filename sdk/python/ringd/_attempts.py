@@ -68,7 +68,7 @@ class Attempts:
 
     def failed(self, error: RingdError) -> bool:
         """Records the failure of an attempt, and reports whether another may follow."""
-        if error.status or not (self._failure and self._failure.status):  # an answer says more than a broken connection
+        if not self._failure or _weight(error) >= _weight(self._failure):
             self._failure = error
         if self._is_inconclusive(error):
             was_last_chance = self.is_last_chance()
@@ -120,6 +120,13 @@ class Attempts:
         else:
             self._use_receipt()
         return True
+
+
+def _weight(error: RingdError) -> int:
+    """Ranks errors by how much they tell the caller: a member's answer, another cluster's answer, and a broken connection."""
+    if error.status:
+        return 2
+    return 1 if error.field == "cluster" else 0
 
 
 def _is_verdict(error: RingdError) -> bool:

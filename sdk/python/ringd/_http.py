@@ -197,6 +197,8 @@ def no_answer(member: Member, cause: OSError, was_sent: bool) -> NoAnswer:
     error._was_refused = not was_sent
     if isinstance(cause, ssl.SSLCertVerificationError):
         error.field = "certificate"
+    elif member.is_foreign:
+        error.field = "cluster"
     return error
 
 
@@ -232,7 +234,7 @@ def _identify(connection: Connection, send: Send) -> Io[None]:
     answer = yield from _ask(connection, greeting, _encode(greeting))
     if not member.may_be(answer.headers.get("ringd-cluster")):
         member.is_foreign = True
-        raise ConnectionError(f"what answers is no member of the cluster {member.cluster_id}")
+        raise ConnectionError(f"what answers is no member of the cluster {member.cluster_id}: another cluster needs a new client")
     if not answer.keeps_connection:
         raise ConnectionError("the connection has ended after its first answer")
 

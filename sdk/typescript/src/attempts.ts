@@ -74,7 +74,7 @@ export class Attempts {
 
   /** Records the failure of an attempt, and reports whether another may follow. */
   failed(error: RingdError): boolean {
-    if (error.status || !this.failure?.status) this.failure = error; // an answer says more than a broken connection
+    if (!this.failure || weight(error) >= weight(this.failure)) this.failure = error;
     if (this.#isInconclusive(error)) {
       const wasLastChance = this.isLastChance();
       this.maybeApplied = this.retry !== 'read';
@@ -136,4 +136,10 @@ function isVerdict(error: RingdError): boolean {
   const lacksValue = error.status === 404 && error.field === 'key';
   const isAboutValue = lacksValue || [ConditionFailed, Conflict, ServiceError].some((kind) => error instanceof kind);
   return isAboutValue && !evidenceOf(error).maybeApplied;
+}
+
+/** Ranks errors by how much they tell the caller: a member's answer, another cluster's answer, and a broken connection. */
+function weight(error: RingdError): number {
+  if (error.status) return 2;
+  return error.field === 'cluster' ? 1 : 0;
 }

@@ -153,7 +153,8 @@ export class Member {
         hasEnded = true;
         clearTimeout(timer);
         if (!signal?.aborted) this.avoid();
-        const field = opened instanceof tls.TLSSocket && opened.authorizationError ? 'certificate' : '';
+        let field = this.isForeign ? 'cluster' : '';
+        if (opened instanceof tls.TLSSocket && opened.authorizationError) field = 'certificate';
         reject(Object.assign(new NoAnswer(this.url.origin, cause, wasSent), { field }));
         request.destroy();
         opened?.destroy();
@@ -213,7 +214,9 @@ export class Member {
     const [answer] = (await once(greeting, 'response')) as [http.IncomingMessage];
     await once(answer.resume(), 'end');
     this.isForeign = !this.#mayBe(answer.headers['ringd-cluster']);
-    if (this.isForeign) throw new Error(`what answers is no member of the cluster ${this.clusterId}`);
+    if (this.isForeign) {
+      throw new Error(`what answers is no member of the cluster ${this.clusterId}: another cluster needs a new client`);
+    }
     if (!socket.writable) throw new Error('the connection has ended after its first answer');
   }
 
