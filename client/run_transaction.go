@@ -1,15 +1,15 @@
 package client
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/hex"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -59,9 +59,11 @@ const (
 // most one commits within 24 hours. The others write nothing, and report isRepeat. They may still call
 // f: ignore what it has computed. After [ErrUnknown], call RunTransactionOnce again.
 //
-// f must always begin with the same key. If a transaction that began with another key of that bucket type
-// has used the idempotency key, the error is [ErrInvalid]. The transaction stores the idempotency key in
-// the type's bucket "ringd-transactions", so the user needs grants to read and write that bucket.
+// A repeat has to use one of the keys that the committed call has written, and write no others. Any other
+// call with that idempotency key fails with [ErrInvalid].
+//
+// The transaction stores the idempotency key in the bucket "ringd-transactions" of the bucket type that f
+// uses first. So f must always begin with the same type, and the user needs grants to read and write that bucket.
 func (c *Client) RunTransactionOnce(
 	ctx context.Context, idempotencyKey string, f func(*Tx) error,
 ) (isRepeat bool, err error) {
@@ -70,25 +72,24 @@ func (c *Client) RunTransactionOnce(
 	}
 	err = c.RunTransaction(ctx, func(tx *Tx) error {
 		own := f(tx)
-		if tx.first == (objectKey{}) {
+		if tx.firstType == "" {
 			return own
 		}
+		read, written := hashKeys(tx.gets), hashKeys(tx.writes)
 		// Read after f, and even if f has failed: the cause may be what the earlier call has written.
-		used := &Bucket{bucketType: tx.first.bucketType, name: onceBucket}
+		used := &Bucket{bucketType: tx.firstType, name: onceBucket}
 		found, err := tx.GetAll(used, idempotencyKey)
 		if err != nil {
 			return err
 		}
-		mark := onceMark(tx.first)
 		if earlier := found[0].Siblings; len(earlier) > 0 {
 			// A failure needs no check of the other reads.
-			tx.failure = invalid("idempotency_key",
-				"belongs to another transaction, which began with another bucket or key: give each transaction its own")
-			isRepeat = bytes.Equal(earlier[0].Value, mark)
+			tx.failure = invalid("idempotency_key", "another transaction has committed with it, and has written other keys")
+			isRepeat = repeats(string(earlier[0].Value), read, written)
 			return nil
 		}
-		if len(tx.writes) > 0 {
-			tx.Put(used, idempotencyKey, mark, WithTTL(onceTTL))
+		if len(written) > 0 {
+			tx.Put(used, idempotencyKey, []byte(`"`+strings.Join(written, " ")+`"`), WithTTL(onceTTL))
 		}
 		return own
 	})
@@ -98,12 +99,26 @@ func (c *Client) RunTransactionOnce(
 	return false, err
 }
 
-// onceMark returns the value that is stored under an idempotency key, which identifies the first key of
-// the transaction. It is a hash, because users without grants on that key may read it.
-func onceMark(first objectKey) []byte {
+// hashKeys returns a hash of each operation's key. The value of an idempotency key lists those of the
+// committed writes, because users without grants on these keys may read it.
+func hashKeys(operations []Operation) []string {
 	encode := base64.StdEncoding.EncodeToString
-	name := encode([]byte(first.bucket)) + " " + encode([]byte(first.key))
-	return fmt.Appendf(nil, `"%x"`, sha256.Sum256([]byte(name)))
+	var hashes []string
+	for _, op := range operations {
+		hash := sha256.Sum256([]byte(encode([]byte(op.key.bucket)) + " " + encode([]byte(op.key.key))))
+		hashes = append(hashes, hex.EncodeToString(hash[:8]))
+	}
+	return hashes
+}
+
+// repeats reports whether a call is a repeat of the one that has stored committed under their idempotency key.
+// read and written are the hashes of the call's keys.
+func repeats(committed string, read, written []string) bool {
+	isCommitted := func(hash string) bool { return strings.Contains(committed, hash) }
+	if len(written) == 0 {
+		return slices.ContainsFunc(read, isCommitted)
+	}
+	return !slices.ContainsFunc(written, func(hash string) bool { return !isCommitted(hash) })
 }
 
 // Tx is the transaction that [Client.RunTransaction] passes to its function. It is valid only
@@ -119,8 +134,8 @@ type Tx struct {
 	writes []Operation
 	// patched has the results that the commit fills in, one for each patch with ReturnBody.
 	patched []*Patched
-	// first is the first key that was read or written.
-	first objectKey
+	// firstType is the bucket type of the first key that was read or written.
+	firstType string
 	// fetches counts the read requests sent so far. Each request reads a consistent snapshot of its
 	// keys.
 	fetches int
@@ -148,7 +163,7 @@ func (tx *Tx) GetAll(b *Bucket, keys ...string) ([]Object, error) {
 	var missing []Operation
 	for _, key := range keys {
 		get := b.GetOp(key)
-		tx.first = cmp.Or(tx.first, get.key)
+		tx.firstType = cmp.Or(tx.firstType, get.key.bucketType)
 		if i := indexOfKey(tx.writes, get.key); i >= 0 && tx.writes[i].isPatch() {
 			tx.refuse("a transaction can't read a key that it has patched: patch with ReturnBody")
 		}
@@ -257,7 +272,7 @@ func afterWrite(earlier Operation) PutOption {
 func (tx *Tx) Delete(b *Bucket, key string) { tx.write(b.DeleteOp(key)) }
 
 func (tx *Tx) write(op Operation) {
-	tx.first = cmp.Or(tx.first, op.key)
+	tx.firstType = cmp.Or(tx.firstType, op.key.bucketType)
 	switch i := indexOfKey(tx.writes, op.key); {
 	case i < 0:
 		tx.writes = append(tx.writes, op)

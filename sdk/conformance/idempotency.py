@@ -246,7 +246,24 @@ class Idempotency(Case):
                 self.db.transaction(function, idempotency_key=self.name)
         self.assertEqual((shop.get("ü?"), shop.get(self.name), other.get("ü?")), (1, None, None))
         stored = self.db.bucket("ringd-transactions", type="strict").get(self.name)
-        self.assertEqual(stored, "bce0b20244f66193236f36a98f6028b9e78473d0e25df8215ae6ef0d4c306615")  # as in the Go client
+        self.assertEqual(stored, "bce0b20244f66193")  # as in the Go client
+
+    def test_repeat_is_recognized_by_the_keys_that_it_writes(self) -> None:
+        bucket = self.bucket("strict")
+
+        def credit(*accounts: str) -> None:
+            def function(tx: Any) -> None:
+                fee = tx.get(bucket, "fee") or 1
+                for account in accounts:
+                    tx.put(bucket, account, (tx.get(bucket, account) or 0) + fee)
+
+            self.db.transaction(function, idempotency_key=self.name)
+
+        credit("alice", "house")
+        credit("house", "alice")
+        self.assertRaisesRegex(ringd.InvalidRequest, "another transaction", credit, "house", "bob")
+        self.assertRaisesRegex(ringd.InvalidRequest, "another transaction", credit)
+        self.assertEqual([bucket.get(account) for account in ("alice", "house", "bob")], [1, 1, None])
 
     def test_transaction_returns_what_its_patch_has_made(self) -> None:
         bucket = self.bucket("strict")

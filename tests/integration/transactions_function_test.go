@@ -97,6 +97,11 @@ func (b bank) testFunctionOnce(t *testing.T) {
 	for _, f := range []func(*client.Tx) error{
 		func(tx *client.Tx) error { return tx.Update(other, "stock", []byte("1")) },
 		func(tx *client.Tx) error { tx.Put(in, "refund", []byte("1")); return nil },
+		func(tx *client.Tx) error {
+			tx.Put(in, "stock", []byte("1"))
+			tx.Put(in, "refund", []byte("1"))
+			return nil
+		},
 		func(tx *client.Tx) error { _, err := tx.Get(other, "stock"); return err },
 	} {
 		_, err = b.RunTransactionOnce(ctx, "sale", f)
@@ -127,5 +132,5 @@ func (b bank) testFunctionOnce(t *testing.T) {
 		return nil
 	}))(t)
 	used := b.BucketType("bank").Bucket("ringd-transactions")
-	wantValue(t, used, "format", `"bce0b20244f66193236f36a98f6028b9e78473d0e25df8215ae6ef0d4c306615"`)
+	wantValue(t, used, "format", `"bce0b20244f66193"`)
 }

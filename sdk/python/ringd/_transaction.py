@@ -24,13 +24,18 @@ LATE_WRITE = "a write came after the transaction's function has ended: await eve
 READS_CHECKED_EVERY = 0.005  # seconds
 ONCE_BUCKET = "ringd-transactions"  # has the idempotency keys of committed transactions, as in the Go client
 ONCE_TTL = 24 * 3600
-REUSED = "idempotency_key belongs to another transaction, which began with another bucket or key: give each transaction its own"
+REUSED = "idempotency_key: another transaction has committed with it, and has written other keys"
 
 
 class _Address(NamedTuple):
     type: str
     bucket_b64: str
     key_b64: str
+
+
+def _hash(address: _Address) -> str:
+    """Stands for a written key in the value of an idempotency key, which users without grants on that key may read."""
+    return sha256(f"{address.bucket_b64} {address.key_b64}".encode()).hexdigest()[:16]
 
 
 def _address(bucket: BaseBucket[Any, Any], key: Key) -> _Address:
@@ -57,7 +62,7 @@ class BaseTransaction(Generic[D]):
     def __init__(self, call: Call, idempotency_key: str | None) -> None:
         self._call = call
         self._idempotency_key = None if idempotency_key is None else to_text(idempotency_key)
-        self._first: _Address | None = None  # the first key that the function has used
+        self._first_type = ""  # of the first key that the function has used
         self._patched: dict[_Address, Patched[Any]] = {}
         self._reads: dict[_Address, Entry[Any]] = {}
         self._writes: dict[_Address, tuple[str, dict[str, object]]] = {}
@@ -107,7 +112,7 @@ class BaseTransaction(Generic[D]):
         return result
 
     def _write(self, address: _Address, kind: str, fields: dict[str, object]) -> None:
-        self._first = self._first or address
+        self._first_type = self._first_type or address.type
         if self._has_ended:
             self._has_late_write = True
             raise ValueError(LATE_WRITE)
@@ -117,8 +122,8 @@ class BaseTransaction(Generic[D]):
 
     def _get_many(self, bucket: BaseBucket[D, V], keys: list[Key]) -> Steps[list[V | None]]:
         scope = bucket._scope.for_rewriting()
+        self._first_type = self._first_type or scope.type
         addresses = [_address(bucket, key) for key in keys]
-        self._first = self._first or next(iter(addresses), None)
         written = {address: self._written(address) for address in addresses if address in self._writes}
         unread = {address: key for address, key in zip(addresses, keys) if address not in written and address not in self._reads}
         if unread:
@@ -166,20 +171,26 @@ class BaseTransaction(Generic[D]):
 
     def _claim_idempotency_key(self) -> Steps[bool]:
         """Adds the idempotency key, if any, to the commit. Returns False if an earlier call has committed with it."""
-        if self._idempotency_key is None or self._first is None:
+        if self._idempotency_key is None or not self._first_type:
             return True
-        scope = Scope(self._call.cluster, self._first.type, ONCE_BUCKET, JSON, None, Quorums(), None)
+        scope = Scope(self._call.cluster, self._first_type, ONCE_BUCKET, JSON, None, Quorums(), None)
         address = _Address(scope.type, to_base64(scope.name), to_base64(self._idempotency_key))
-        self._reads[address] = yield from scope.read(self._call, self._idempotency_key)
-        # A hash, because users without grants on the first key may read it.
-        mark = sha256(f"{self._first.bucket_b64} {self._first.key_b64}".encode()).hexdigest()
-        if earlier := self._reads[address].siblings:
-            if earlier[0].data != f'"{mark}"'.encode():
+        entry = yield from scope.read(self._call, self._idempotency_key)
+        if entry.siblings:
+            if not self._repeats(entry.siblings[0].data):
                 raise InvalidRequest(REUSED)
             return False
+        self._reads[address] = entry
         if self._writes:
-            self._writes[address] = ("put", scope.value_fields(mark) | expiry_fields(ONCE_TTL))
+            written = " ".join(map(_hash, self._writes))
+            self._writes[address] = ("put", scope.value_fields(written) | expiry_fields(ONCE_TTL))
         return True
+
+    def _repeats(self, committed: bytes) -> bool:
+        """Reports whether this call uses a key that the committed one has written, and writes no other."""
+        if self._writes:
+            return all(_hash(address).encode() in committed for address in self._writes)
+        return any(_hash(address).encode() in committed for address in self._reads)
 
     def _commit(self) -> Steps[bool]:
         """Returns False if a key has changed since it was read."""

@@ -28,8 +28,7 @@ const LATE_WRITE = "a write came after the transaction's function has ended: awa
 /** Has the idempotency keys of committed transactions, as in the Go client. */
 const ONCE_BUCKET = 'ringd-transactions';
 const ONCE_TTL_MS = 24 * 3_600_000;
-const REUSED =
-  'idempotencyKey belongs to another transaction, which began with another bucket or key: give each transaction its own';
+const REUSED = 'idempotencyKey: another transaction has committed with it, and has written other keys';
 
 /** The result of a patch in a transaction. */
 export class Patched<V> {
@@ -52,8 +51,8 @@ interface Write {
 export class Transaction {
   readonly #call: Call;
   readonly #idempotencyKey?: string;
-  /** The address of the first key that the function has used. */
-  #first?: string;
+  /** The bucket type of the first key that the function has used. */
+  #firstType?: string;
   // The keys of the maps are those of addressOf.
   readonly #reads = new Map<string, Sibling | undefined>();
   readonly #writes = new Map<string, Write>();
@@ -99,8 +98,8 @@ export class Transaction {
   @checked('bucket', 'keys')
   async getMany<V>(bucket: Bucket<V>, keys: readonly Key[]): Promise<(V | undefined)[]> {
     const scope = Bucket.scopeOf(bucket);
+    this.#firstType ??= scope.type;
     const addresses = keys.map((key) => addressOf(bucket, key));
-    this.#first ??= addresses[0];
     const written = new Map<string, Buffer | undefined>();
     const unread = new Map<string, Key>();
     for (const [i, address] of addresses.entries()) {
@@ -183,7 +182,7 @@ export class Transaction {
   }
 
   #write(address: string, write: Write): void {
-    this.#first ??= address;
+    this.#firstType ??= JSON.parse(address).type;
     if (this.#hasEnded) {
       this.#hasLateWrite = true;
       throw new TypeError(LATE_WRITE);
@@ -213,22 +212,27 @@ export class Transaction {
 
   /** Adds the idempotency key, if any, to the commit. Returns false if an earlier call has committed with it. */
   async #claimIdempotencyKey(): Promise<boolean> {
-    if (this.#idempotencyKey === undefined || this.#first === undefined) return true;
-    const { type, bucket_b64, key_b64 } = JSON.parse(this.#first);
-    const scope = new Scope(this.#call.cluster, ONCE_BUCKET, { type });
+    if (this.#idempotencyKey === undefined || this.#firstType === undefined) return true;
+    const scope = new Scope(this.#call.cluster, ONCE_BUCKET, { type: this.#firstType });
     const address = addressOf(new Bucket(scope), this.#idempotencyKey);
     const { siblings } = await scope.read(this.#call, this.#idempotencyKey);
-    const mark = hash('sha256', `${bucket_b64} ${key_b64}`); // a hash, because users without grants on the first key may read it
     if (siblings.length > 0) {
-      if (siblings[0].data.toString() !== `"${mark}"`) throw new InvalidRequest(REUSED);
+      if (!this.#repeats(siblings[0].data)) throw new InvalidRequest(REUSED);
       return false;
     }
     this.#reads.set(address, undefined);
     if (this.#writes.size > 0) {
-      const fields = { ...expiryFields({ ttlMs: ONCE_TTL_MS }), ...scope.valueFields(mark) };
+      const written = [...this.#writes.keys()].map(hashOf).join(' ');
+      const fields = { ...expiryFields({ ttlMs: ONCE_TTL_MS }), ...scope.valueFields(written) };
       this.#writes.set(address, { kind: 'put', fields });
     }
     return true;
+  }
+
+  /** Reports whether this call uses a key that the committed one has written, and writes no other. */
+  #repeats(committed: Buffer): boolean {
+    const isCommitted = (address: string) => committed.includes(hashOf(address));
+    return this.#writes.size > 0 ? [...this.#writes.keys()].every(isCommitted) : [...this.#reads.keys()].some(isCommitted);
   }
 
   /** Returns false if a key has changed since it was read. */
@@ -263,4 +267,10 @@ export class Transaction {
 function addressOf<V>(bucket: Bucket<V>, key: Key): string {
   const { type, name } = Bucket.scopeOf(bucket);
   return JSON.stringify({ type, bucket_b64: toBase64(name), key_b64: toBase64(key) });
+}
+
+/** Stands for a written key in the value of an idempotency key, which users without grants on that key may read. */
+function hashOf(address: string): string {
+  const { bucket_b64, key_b64 } = JSON.parse(address);
+  return hash('sha256', `${bucket_b64} ${key_b64}`).slice(0, 16);
 }
