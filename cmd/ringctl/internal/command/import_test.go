@@ -297,10 +297,9 @@ func TestImportDoesNotResumeAfterADrop(t *testing.T) {
 	const n = 20
 	file := write(t, filepath.Join(t.TempDir(), "b.jsonl"), numbered(n)+"{\"value\":1}\n")
 	s.fails(exit.Failed, "1 of 21 lines were not stored", "import", file)
-	s.ok("delete", "b", "k0000")
-	s.fails(exit.Failed, "resuming after", "import", file)
+	s.fails(exit.Failed, "1 of 1 lines were not stored", "import", file)
 	s.member.check(s.member.direct().BucketType(s.member.prefix + "default").Bucket("b").Drop(t.Context()))
-	s.fails(exit.Failed, "bucket b of type default has lost keys", "import", file)
+	s.fails(exit.Failed, "20 of the stored lines are missing", "import", file)
 	s.holds("b", "")
 	s.fails(exit.Failed, "1 of 21 lines were not stored", "import", file, "--from-start")
 	if got := s.member.keys("b"); got != n {
@@ -318,8 +317,8 @@ func TestImportAsksWhatToDoIfLaterKeysAreGone(t *testing.T) {
 	for range 2 {
 		s.fails(exit.Failed, "--trust-progress", args...)
 	}
-	s.fails(exit.Failed, "resuming after", append(args, "--trust-progress")...)
-	s.fails(exit.Failed, "resuming after", args...)
+	s.fails(exit.Failed, "1 of 1 lines were not stored", append(args, "--trust-progress")...)
+	s.fails(exit.Failed, "100 of the stored lines are missing", args...)
 	if value, n := s.ok("get", "b", "k0000"), len(strings.Fields(s.ok("keys", "b"))); value != "newer" || n != 100 {
 		t.Errorf("the updated key has %q, and the bucket has %d keys", value, n)
 	}

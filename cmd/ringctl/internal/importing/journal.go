@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/spotcheck"
 	"github.com/ringd/ringd/cmd/ringctl/internal/statefile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/table"
@@ -48,6 +47,8 @@ func (t Target) encode() (target, unmarked []byte, err error) {
 type Journal struct {
 	path  string
 	state journalState
+	// isTrusted is true if the user wants to resume without a check of the cluster.
+	isTrusted bool
 }
 
 // journalState is the content of the journal's file.
@@ -60,7 +61,7 @@ type journalState struct {
 	Failed  []int64 `json:"failed,omitempty"`
 	// Sum is the sum of the checksums of the stored items up to Through.
 	Sum uint64 `json:"sum,omitempty"`
-	// Evidence shows whether the cluster still has the stored items. Releases before 0.8 omit it.
+	// Evidence shows whether the cluster may have gone back in time. Releases before 0.8 omit it.
 	Evidence *spotcheck.Evidence `json:"evidence,omitempty"`
 }
 
@@ -99,23 +100,19 @@ func OpenJournal(path string, s *Source, t Target, fresh bool) (j *Journal, note
 	return j, "", nil
 }
 
-// Check returns an error if the cluster may have lost what an earlier run has stored, unless the user trusts
-// the progress. Only the user knows whether missing keys were lost or deleted, and starting over would undo
-// what clients have written since. Call it before Run.
+// Check returns ErrUnsafeResume if the cluster may have undone writes of an earlier run. Call it before Run,
+// which checks that the keys of that run exist. If the user trusts the progress, neither checks anything.
 func (j *Journal) Check(ctx context.Context, cluster records.BulkClient, isTrusted bool) (err error) {
+	j.isTrusted = isTrusted
 	if j.state.Through == 0 {
-		// The first items that are stored again would make the file's progress pass a later check.
+		// If this run is killed before its first checkpoint, the next must not resume an earlier one.
 		_ = j.remove() // the checkpoints report a file that can't be changed
-	} else {
-		doubts, err := j.state.Evidence.Doubts(ctx, cluster)
+	} else if !isTrusted {
+		doubts, err := j.state.Evidence.ClusterDoubts(ctx, cluster)
 		if err != nil || len(doubts) == 0 {
 			return err
 		}
-		if !isTrusted {
-			const advice = "give --trust-progress to skip the lines that were stored, " +
-				"or --from-start to store them again, even if clients have changed or deleted their keys since"
-			return exit.New(exit.Failed, advice, "the import can't safely resume: %s", doubts[0].Reason)
-		}
+		return fmt.Errorf("%w: %s", ErrUnsafeResume, doubts[0].Reason)
 	}
 	j.state.Evidence, err = spotcheck.New(ctx, cluster)
 	return err

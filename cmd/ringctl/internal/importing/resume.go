@@ -6,13 +6,16 @@ import (
 	"errors"
 	"hash/crc32"
 
-	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
 )
 
 // ErrOtherInput means that an import from a pipe can't resume, because the input does not begin
 // with the lines that the earlier run stored.
 var ErrOtherInput = errors.New("the input does not begin with the lines that the earlier import has stored")
+
+// ErrUnsafeResume means that the cluster may lack what an earlier run has stored. Only the user knows whether
+// missing keys were lost or deleted, and starting over would undo what clients have written since.
+var ErrUnsafeResume = errors.New("the import can't safely resume")
 
 // checksumOf returns a checksum of an item's number, key and values. Sums of these checksums are
 // saved in journal files, so the algorithm must not change.
@@ -24,23 +27,10 @@ func checksumOf(item Item) uint64 {
 	return uint64(sum)
 }
 
-// remember adds a stored entry to the journal's evidence. A value with the bucket type's default TTL counts
-// as one that never expires, so its expiry raises a doubt.
+// remember adds the bucket type of a stored entry to the journal's evidence.
 func (im *importer) remember(e lines.Entry) {
-	c := im.config
-	if c.Journal == nil {
-		return
-	}
-	key := &ringdv1.Key{
-		BucketType: cmp.Or(e.BucketType, c.BucketType),
-		Bucket:     []byte(cmp.Or(e.Bucket, c.Bucket)),
-		Key:        []byte(e.Key),
-	}
-	if e.Part != nil {
-		c.Journal.state.Evidence.AddToSpread(key, max(0, int64(e.Part.Expiry)))
-	}
-	for _, v := range e.Values {
-		c.Journal.state.Evidence.AddToSpread(key, max(0, int64(v.Expiry)))
+	if j := im.config.Journal; j != nil {
+		j.state.Evidence.AddType(cmp.Or(e.BucketType, im.config.BucketType))
 	}
 }
 

@@ -1,6 +1,7 @@
 package importing
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -117,6 +118,7 @@ func Run(ctx context.Context, s *Source, config Config) Report {
 	resumed := newResumeVerifier(config.Journal) // before a checkpoint changes the journal
 	items := make(chan Item)
 	window := newInFlightLimiter(config.Cluster.Workers)
+	presence := r.newPresenceCheck()
 	var workers sync.WaitGroup
 	for range config.Cluster.Workers {
 		workers.Go(func() {
@@ -133,7 +135,8 @@ func Run(ctx context.Context, s *Source, config Config) Report {
 		checkpoints.Go(func() { r.checkpoints(ended) })
 	}
 	batches := r.startBatches(window, items)
-	complete, failure := r.read(s, resumed, items, batches)
+	complete, failure := r.read(s, resumed, presence, items, batches)
+	failure = cmp.Or(failure, presence.wait())
 	batches.finish()
 	close(items)
 	workers.Wait()
@@ -159,12 +162,12 @@ func Run(ctx context.Context, s *Source, config Config) Report {
 // read passes the items of s to the workers or the batcher. It reports whether it reached the end
 // of s.
 func (im *importer) read(
-	s *Source, resumed resumeVerifier, items chan<- Item, batches *batcher,
+	s *Source, resumed resumeVerifier, presence *presenceCheck, items chan<- Item, batches *batcher,
 ) (complete bool, err error) {
 	// Files and pipes must yield even the items that an earlier run stored, because counting keys and
-	// verifying a resumed pipe need them. Only a directory skips these items.
+	// verifying a resumed pipe need them. A directory skips these items, unless their keys are checked.
 	isText := s.examine != nil
-	for item, err := range s.Items(func(number int64) bool { return !isText && im.tracker.done(number) }) {
+	for item, err := range s.Items(func(number int64) bool { return !isText && presence.through == 0 && im.tracker.done(number) }) {
 		if err != nil {
 			return false, err
 		}
@@ -177,6 +180,15 @@ func (im *importer) read(
 		done := im.tracker.done(item.Number)
 		if err := resumed.check(item, done); err != nil {
 			return false, err
+		}
+		if done && item.Entry.Key != "" {
+			im.remember(item.Entry)
+			presence.add(item)
+		}
+		if item.Number == presence.through {
+			if err := presence.wait(); err != nil {
+				return false, err
+			}
 		}
 		if !done {
 			im.tracker.admit(item.Number, item.Size)

@@ -6,5 +6,6 @@
 //     Snapshots leave no trace, but all members have to restart for them.
 //   - Most owners of a key were removed. The list of members shows that this may have happened.
 //
-// The caller keeps an [Evidence] in its journal, and adds every key that it has stored.
+// The caller keeps an [Evidence] in its journal, and adds every key that it has stored. An import needs no
+// samples: it reads its input again, and checks every key.
 package spotcheck

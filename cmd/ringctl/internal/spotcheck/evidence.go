@@ -24,8 +24,7 @@ type evidenceState struct {
 	Cluster clusterMark             `json:"cluster"`
 	Types   map[string]*typeSamples `json:"types,omitempty"`
 	// Members has the ids of the members that stored data when the last run began.
-	Members []string    `json:"members,omitempty"`
-	Spread  []spreadKey `json:"spread,omitempty"`
+	Members []string `json:"members,omitempty"`
 }
 
 // MarshalJSON implements json.Marshaler.
@@ -64,9 +63,9 @@ type Doubt struct {
 	Reason     string
 }
 
-// Doubts returns the reasons for which a job can't skip what an earlier run has written. The receiver is nil
-// if the journal of that run has no evidence.
-func (e *Evidence) Doubts(ctx context.Context, cluster records.BulkClient) ([]Doubt, error) {
+// ClusterDoubts returns the reasons for which the cluster may have undone writes of an earlier run, even if
+// their keys exist. It reads no keys. The receiver is nil if the journal of that run has no evidence.
+func (e *Evidence) ClusterDoubts(ctx context.Context, cluster records.BulkClient) ([]Doubt, error) {
 	if e == nil {
 		return []Doubt{{Reason: "an earlier release has recorded the progress, so it can't be checked"}}, nil
 	}
@@ -77,11 +76,16 @@ func (e *Evidence) Doubts(ctx context.Context, cluster records.BulkClient) ([]Do
 	if err != nil {
 		return nil, err
 	}
-	found, err := e.CheckKeys(ctx, cluster)
-	if err != nil {
-		return nil, err
+	return e.memberDoubts(ctx, cluster)
+}
+
+// Doubts is like ClusterDoubts, and also reads the samples.
+func (e *Evidence) Doubts(ctx context.Context, cluster records.BulkClient) ([]Doubt, error) {
+	ofCluster, err := e.ClusterDoubts(ctx, cluster)
+	if err != nil || len(ofCluster) > 0 && ofCluster[0].BucketType == "" {
+		return ofCluster, err
 	}
-	departures, err := e.memberDoubts(ctx, cluster)
+	found, err := e.CheckKeys(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -96,14 +100,11 @@ func (e *Evidence) Doubts(ctx context.Context, cluster records.BulkClient) ([]Do
 	for _, gap := range found.Gaps {
 		add(gap.BucketType, fmt.Sprintf("%s has lost keys since the earlier run", gap))
 	}
-	for _, d := range departures {
+	for _, d := range ofCluster {
 		add(d.BucketType, d.Reason)
 	}
 	for _, name := range found.Unchecked {
 		add(name, fmt.Sprintf("bucket type %s can't be checked: the user may not read its keys, or it has too many buckets", name))
 	}
-	if len(doubts) > 0 {
-		return doubts, nil
-	}
-	return e.spreadDoubts(ctx, cluster)
+	return doubts, nil
 }

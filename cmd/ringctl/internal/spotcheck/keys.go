@@ -18,8 +18,8 @@ import (
 const (
 	// readsInFlight is how many buckets are checked at a time.
 	readsInFlight = 16
-	// clockSkew is how long before its expiry a sample may be gone, because the members have other clocks.
-	clockSkew = 5 * time.Second
+	// ClockSkew is how long before its expiry a key may be gone, because the members have other clocks.
+	ClockSkew = 5 * time.Second
 )
 
 // Gap is a bucket that has lost most of its samples.
@@ -122,7 +122,7 @@ func runChecks(ctx context.Context, cluster records.BulkClient, checks []*bucket
 	for first := range min(readsInFlight, len(checks)) {
 		reading.Go(func() {
 			for i := first; i < len(checks) && ctx.Err() == nil; i += readsInFlight {
-				if err := checks[i].run(ctx, cluster, lookupFor(types[checks[i].bucketType])); err != nil {
+				if err := checks[i].run(ctx, cluster, types[checks[i].bucketType]); err != nil {
 					fail(err)
 				}
 			}
@@ -133,7 +133,7 @@ func runChecks(ctx context.Context, cluster records.BulkClient, checks []*bucket
 }
 
 // run reads samples until most of them are known to be present, or all are read.
-func (c *bucketCheck) run(ctx context.Context, cluster records.BulkClient, has keyLookup) error {
+func (c *bucketCheck) run(ctx context.Context, cluster records.BulkClient, t *ringdv1.BucketType) error {
 	for _, s := range c.samples {
 		if c.present > len(c.samples)/2 {
 			break
@@ -141,7 +141,7 @@ func (c *bucketCheck) run(ctx context.Context, cluster records.BulkClient, has k
 		key := &ringdv1.Key{BucketType: c.bucketType, Bucket: []byte(c.bucket), Key: s.Key}
 		var isPresent bool
 		err := cluster.Retry(ctx, func(ctx context.Context) (err error) {
-			isPresent, err = has(ctx, cluster.Client, key)
+			isPresent, err = Has(ctx, cluster.Client, t, key, nil)
 			return err
 		})
 		switch {
@@ -152,7 +152,7 @@ func (c *bucketCheck) run(ctx context.Context, cluster records.BulkClient, has k
 			return err
 		case isPresent:
 			c.present++
-		case outlives(s.Expiry, time.Now().Add(clockSkew).UnixMilli()):
+		case outlives(s.Expiry, time.Now().Add(ClockSkew).UnixMilli()):
 			c.missing++
 		}
 	}

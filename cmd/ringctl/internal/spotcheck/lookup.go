@@ -10,18 +10,16 @@ import (
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
-// A keyLookup reports whether a key has a value.
-type keyLookup func(context.Context, *client.Client, *ringdv1.Key) (bool, error)
-
-// lookupFor returns the lookup for the keys of t, which is nil if the bucket type does not exist.
-func lookupFor(t *ringdv1.BucketType) keyLookup {
+// Has reports whether a key has a value. Its bucket type t is nil if it does not exist. For a data type, an entry
+// that is not nil narrows the question to that field or element.
+func Has(ctx context.Context, c *client.Client, t *ringdv1.BucketType, key *ringdv1.Key, entry *ringdv1.Entry) (bool, error) {
 	switch {
 	case t.GetData() != ringdv1.DataKind_DATA_KIND_NONE:
-		return hasEntry
+		return hasEntry(ctx, c, key, entry)
 	case t.GetName() == redisrecord.Type && t.Strict:
-		return hasRedisKey
+		return hasRedisKey(ctx, c, key)
 	}
-	return hasValue
+	return hasValue(ctx, c, key)
 }
 
 func majority() *ringdv1.Count {
@@ -34,8 +32,12 @@ func hasValue(ctx context.Context, c *client.Client, key *ringdv1.Key) (bool, er
 	return answer.GetFound(), err
 }
 
-func hasEntry(ctx context.Context, c *client.Client, key *ringdv1.Key) (bool, error) {
-	request := &ringdv1.FetchRequest{Key: key, R: majority(), Limit: 1, WideCounters: true}
+func hasEntry(ctx context.Context, c *client.Client, key *ringdv1.Key, entry *ringdv1.Entry) (bool, error) {
+	request := &ringdv1.FetchRequest{Key: key, Fields: entry.GetFields(), R: majority(), Limit: 1, WideCounters: true}
+	if e, ok := entry.GetValue().(*ringdv1.Entry_Element); ok {
+		request.Element = append([]byte{}, e.Element...) // not nil, even for the empty element
+		request.Sloppy = new(false)
+	}
 	for {
 		page, err := ringdv1.NewDataTypesClient(c.Conn()).Fetch(ctx, request)
 		if len(page.GetEntries()) > 0 || len(page.GetCursor()) == 0 {

@@ -58,15 +58,27 @@ func (b *bucketName) UnmarshalText(text []byte) error {
 func (e *Evidence) Add(k *ringdv1.Key, expiry int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	t := e.mu.Types[k.BucketType]
+	e.typeLocked(k.BucketType).add(k, expiry)
+}
+
+// AddType records that the job has written to a bucket type, which is all that ClusterDoubts needs.
+func (e *Evidence) AddType(bucketType string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.typeLocked(bucketType)
+}
+
+// typeLocked returns the samples of a bucket type, and adds the type if it is new.
+func (e *Evidence) typeLocked(name string) *typeSamples {
+	t := e.mu.Types[name]
 	if t == nil {
 		t = &typeSamples{Buckets: make(map[bucketName][]sampledKey)}
 		if e.mu.Types == nil {
 			e.mu.Types = make(map[string]*typeSamples)
 		}
-		e.mu.Types[k.BucketType] = t
+		e.mu.Types[name] = t
 	}
-	t.add(k, expiry)
+	return t
 }
 
 // Forget removes the samples of a bucket type, whose keys are going to be written again.

@@ -92,8 +92,8 @@ A line that can't be stored is named on stderr with the reason (--errors has all
 of them), and the others continue; the exit code is 1 then. When members are down,
 each line is tried for --retry-for; then the import stops. How far it came is
 recorded in FILE` + journalSuffix + ` (or in --state): the same command continues there,
-and tries again what failed. The record is gone when all is stored. If the cluster may
-have lost stored keys since, import asks for --from-start or --trust-progress.
+and tries again what failed. The record is gone when all is stored. If a stored key is
+missing, or may have lost a write, import asks for --from-start or --trust-progress.
 
 An import that finds nothing to store fails, unless --allow-empty is given. Lines
 that an earlier import has stored count as stored.
@@ -370,7 +370,9 @@ func openJournal(
 
 // checkJournal checks the progress in a journal against the cluster, and says where the import begins.
 func checkJournal(ctx context.Context, ctl *cli.Session, j *importing.Journal, target records.BulkClient, isTrusted bool) error {
-	if err := j.Check(ctx, target, isTrusted); err != nil {
+	if err := j.Check(ctx, target, isTrusted); errors.Is(err, importing.ErrUnsafeResume) {
+		return askHowToResume(err)
+	} else if err != nil {
 		return err
 	}
 	if n := j.Through(); n > 0 {
@@ -378,6 +380,13 @@ func checkJournal(ctx context.Context, ctl *cli.Session, j *importing.Journal, t
 			"note: resuming after line, row, object or file %d, as %s says (--from-start starts over)\n", n, j.Path())
 	}
 	return nil
+}
+
+// askHowToResume adds the user's choices to an importing.ErrUnsafeResume.
+func askHowToResume(err error) error {
+	const advice = "give --trust-progress to skip the lines that were stored, " +
+		"or --from-start to store them again, even if clients have changed or deleted their keys since"
+	return exit.New(exit.Failed, advice, "%v", err)
 }
 
 // printFailures names the first failures of an import, and counts the others.
@@ -407,6 +416,8 @@ func reportImport(ctl *cli.Session, bucket string, r importing.Report) error {
 	switch {
 	case errors.Is(r.Stopped, importing.ErrOtherInput):
 		return exit.Stopped("the import", r.Stopped, "give --from-start, or another --state")
+	case errors.Is(r.Stopped, importing.ErrUnsafeResume):
+		return askHowToResume(r.Stopped)
 	case r.Stopped != nil:
 		return exit.Stopped("the import", r.Stopped, again)
 	case r.Failed > 0:
