@@ -2,9 +2,11 @@ package command
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/devcluster"
@@ -69,5 +71,31 @@ func TestResumedImportChecksEveryKindOfData(t *testing.T) {
 			}
 			e.fails(exit.Failed, "missing in the cluster", args...)
 		})
+	}
+}
+
+func TestImportWithOverwriteDoesNotStartOverByItself(t *testing.T) {
+	s := startReal(t)
+	args := importOf(t, "b.jsonl", numbered(3)+badLine, "--overwrite")
+	s.fails(exit.Failed, "1 of 4 lines were not stored", args...)
+	s.ok("put", "b", "k0000", "newer")
+	must(os.Chtimes(args[1], time.Time{}, time.Unix(1e9, 0)))
+	s.fails(exit.Failed, "give --from-start", args...)
+	write(t, args[1], numbered(4))
+	s.fails(exit.Failed, "give --from-start", args...)
+	s.fails(exit.Failed, "give --from-start", append(args, "--key", "key")...)
+	write(t, args[1]+journalSuffix, "garbage")
+	s.fails(exit.Failed, "give --from-start", args...)
+	if got := s.ok("get", "b", "k0000"); got != "newer" {
+		t.Errorf("the updated key has %q", got)
+	}
+	mentions(t, s.ok(append(args, "--from-start")...), "4 stored")
+
+	// An earlier run without --overwrite, or into another bucket, is another import.
+	for _, flags := range []string{"--bucket c", "--bucket d --overwrite"} {
+		first := importOf(t, "b.jsonl", numbered(3)+badLine, flags)
+		s.fails(exit.Failed, "1 of 4 lines were not stored", first...)
+		write(t, first[1], numbered(4))
+		mentions(t, s.ok("import", first[1], "--bucket", "c", "--overwrite"), "4 stored")
 	}
 }

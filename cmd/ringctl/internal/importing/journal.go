@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/spotcheck"
 	"github.com/ringd/ringd/cmd/ringctl/internal/statefile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/table"
@@ -43,7 +44,7 @@ func (t Target) encode() (target, unmarked []byte, err error) {
 }
 
 // Journal records the progress of an import in a file. It belongs to one source and one target. Any other
-// import starts a new journal.
+// import starts a new journal, or is refused if it would overwrite keys again.
 type Journal struct {
 	path  string
 	state journalState
@@ -90,14 +91,35 @@ func OpenJournal(path string, s *Source, t Target, fresh bool) (j *Journal, note
 	var found journalState
 	switch {
 	case json.Unmarshal(src, &found) != nil || found.Version != journalVersion:
-		return j, path + " is no journal that this ringctl can read: starting over", nil
+		return j.startOver(path+" is no journal that this ringctl can read", t.Overwrite)
 	case found.Source != s.Identity || (!bytes.Equal(found.Target, target) && !bytes.Equal(found.Target, unmarked)):
-		return j, path + " is of another import, or the source has changed: starting over", nil
+		return j.startOver(path+" is of another import, or the source has changed", t.overwritesAgain(found))
 	case !bytes.Equal(found.Target, target) && t.Rows.SortKeys != table.SortKeysPlain:
 		return nil, "", fmt.Errorf("%s is of release 0.8, which wrote numbers in keys as plain digits: give --sort-keys plain to resume, or delete the imported keys and give --from-start", path)
 	}
 	j.state = found
 	return j, "", nil
+}
+
+// overwritesAgain reports whether t replaces values in the buckets in which an earlier run has replaced some.
+func (t Target) overwritesAgain(earlier journalState) bool {
+	var e Target
+	if json.Unmarshal(earlier.Target, &e) != nil {
+		return t.Overwrite
+	}
+	isSamePlace := t.Cluster == e.Cluster && t.BucketType == e.BucketType && bytes.Equal(t.Bucket, e.Bucket)
+	return t.Overwrite && e.Overwrite && isSamePlace && earlier.Through > int64(len(earlier.Failed))
+}
+
+// startOver returns the results of OpenJournal for progress that can't be used. If starting over would replace
+// what clients have written since the earlier run, the user has to ask for it.
+func (j *Journal) startOver(reason string, overwritesAgain bool) (*Journal, string, error) {
+	if overwritesAgain {
+		const advice = "give --from-start to store all lines again, even if clients have changed their keys since, " +
+			"or import only the remaining lines, from another file"
+		return nil, "", exit.New(exit.Failed, advice, "the import can't resume: %s", reason)
+	}
+	return j, reason + ": starting over", nil
 }
 
 // Check returns ErrUnsafeResume if the cluster may have undone writes of an earlier run. Call it before Run,
