@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/devcluster"
 	"github.com/ringd/ringd/internal/testing/redistest"
 )
@@ -49,6 +50,15 @@ func TestImportAndRestoreOverValuesThatExpire(t *testing.T) {
 				for c.ttl == "1ms" && exported(c.bucket) != "" { // each export takes some of that time
 				}
 				e.runAll("bucket-type update " + kind + " --ttl 0")
+				if c.bucket == "expiring" && (kind == "latest" || kind == "strict") {
+					// A client may have set the expiry, so it is protected like the value.
+					before := exported(c.bucket)
+					e.fails(exit.Failed, "expires earlier", words(c.again, c.bucket, "--bucket-type", kind)...)
+					if got := exported(c.bucket); got != before {
+						t.Errorf("the import has changed\n%sto\n%s", before, got)
+					}
+					c.again = "import " + file + " --overwrite --bucket"
+				}
 				e.runAll(c.again, c.bucket, "--bucket-type", kind)
 				if got := exported(c.bucket); got != want {
 					t.Errorf("bucket %s has\n%swant\n%s", c.bucket, got, want)

@@ -14,7 +14,10 @@ import (
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
-var errOtherValue = errors.New("the key has another value already: --overwrite replaces that value")
+var (
+	errOtherValue    = errors.New("the key has another value already: --overwrite replaces that value")
+	errEarlierExpiry = errors.New("the key has this value already, but expires earlier: --overwrite replaces its expiry")
+)
 
 // destination is the bucket in which an input line is stored.
 type destination struct {

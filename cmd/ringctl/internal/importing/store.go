@@ -117,7 +117,7 @@ func (d destination) protectsNewest() bool {
 }
 
 // checkNewest reads e's key, whose bucket type has last-write-wins, and reports whether nothing has to be
-// written. It returns errOtherValue if the key has a value that e lacks.
+// written. It returns an error if the key has a value that e lacks.
 func (d destination) checkNewest(ctx context.Context, e lines.Entry) (isStored bool, err error) {
 	found, err := d.find(ctx, e.Key)
 	if errors.Is(err, client.ErrDenied) {
@@ -131,7 +131,19 @@ func (d destination) checkNewest(ctx context.Context, e lines.Entry) (isStored b
 	if i < 0 {
 		return false, errOtherValue
 	}
-	return !d.expiresByDefault(e.Values[i]) && !outlasts(e.Values[i], newest), nil
+	if d.expiresByDefault(e.Values[i]) {
+		return false, nil
+	}
+	return true, checkExpiry(e.Values[i], newest)
+}
+
+// checkExpiry returns errEarlierExpiry if the stored value s expires before v, which is equal otherwise. A client
+// may have set that expiry, so only --overwrite changes it. The bucket type's default TTL is not considered.
+func checkExpiry(v lines.Value, s client.Sibling) error {
+	if !s.Expiry.IsZero() && (v.Expiry == 0 || v.Expiry == lines.Never || v.Expiry.Time().After(s.Expiry)) {
+		return errEarlierExpiry
+	}
+	return nil
 }
 
 // replacesValues reports whether imported values overwrite existing ones, because of --overwrite or

@@ -43,16 +43,11 @@ func (d destination) readAndPut(ctx context.Context, key string, v lines.Value) 
 		return err
 	case !d.config.Overwrite && !isSameValue(found.Siblings[0], v):
 		return errOtherValue
-	case !d.config.Overwrite && !d.expiresByDefault(v) && !outlasts(v, found.Siblings[0]):
-		return nil
+	case !d.config.Overwrite && !d.expiresByDefault(v):
+		return checkExpiry(v, found.Siblings[0])
 	default:
 		options = append(options, client.IfMatch(found.Context))
 	}
 	_, err := d.bucket.Put(ctx, key, v.Data, options...)
 	return err
-}
-
-// outlasts reports whether v expires later than the stored value s. The bucket type's default TTL is not considered.
-func outlasts(v lines.Value, s client.Sibling) bool {
-	return !s.Expiry.IsZero() && (v.Expiry == 0 || v.Expiry == lines.Never || v.Expiry.Time().After(s.Expiry))
 }

@@ -80,8 +80,8 @@ each key. If the key has other values as well, the line's values that are stored
 already keep their expiry.
 
 Strict keys and keys with last-write-wins have no siblings. If such a key has a
-different value, the line fails unless --overwrite is given. A line with several
-values fails for a strict key.
+different value or an earlier expiry, the line fails unless --overwrite is given. A
+line with several values fails for a strict key.
 
 Lines of data types add their elements to sets and HyperLogLogs. A counter, register
 or flag gets the line's value if it has none, or with --overwrite. So no count is
