@@ -92,6 +92,9 @@ func (d *SalvageDir) HasDeletedType(s *state.State, name string) (bool, error) {
 	return !knewOne || d.state.DeletedTypes[name].Number < deleted.Number, nil
 }
 
+// State returns the last cluster state that the member knew.
+func (d *SalvageDir) State() (*state.State, error) { return d.state, d.stateErr }
+
 // ID returns the id of the member.
 func (d *SalvageDir) ID() ring.MemberID { return d.identity.ID }
 

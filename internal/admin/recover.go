@@ -39,7 +39,9 @@ func (s *Admin) Salvage(r *ringdv1.SalvageRequest, stream ringdv1.Admin_SalvageS
 	defer cancel()
 	out := progressReporter[ringdv1.SalvageProgress]{send: stream.Send, cancel: cancel}
 	last := new(ringdv1.SalvageProgress)
-	scope := reports.SalvageScope{Directory: r.Directory, StrictKeys: r.StrictKeys, InDoubt: r.InDoubt}
+	scope := reports.SalvageScope{
+		Directory: r.Directory, StrictKeys: r.StrictKeys, InDoubt: r.InDoubt, PartialTransactions: r.PartialTransactions,
+	}
 	err = s.backend.Salvage(ctx, scope, func(p reports.SalvageProgress) {
 		last = &ringdv1.SalvageProgress{
 			Member:               p.Name,
@@ -56,6 +58,7 @@ func (s *Admin) Salvage(r *ringdv1.SalvageRequest, stream ringdv1.Admin_SalvageS
 			StrictKeysWritten:    uint64(p.StrictKeysWritten),
 			StrictKeysDiffering:  uint64(p.StrictKeysDiffering),
 			StrictKeysUnfinished: uint64(p.StrictKeysUnfinished),
+			StrictKeysInDoubt:    uint64(p.StrictKeysInDoubt),
 			ObjectsInDoubt:       uint64(p.ObjectsInDoubt),
 		}
 		for _, partition := range p.PartitionsLeft {

@@ -1941,10 +1941,13 @@ type SalvageRequest struct {
 	// Without strict_keys, the member only counts the strict keys that the cluster has no value for.
 	StrictKeys bool `protobuf:"varint,2,opt,name=strict_keys,json=strictKeys,proto3" json:"strict_keys,omitempty"`
 	// in_doubt has the member write the values that may bring back deleted data, or count an increment twice. Without it, they
-	// count as objects_in_doubt. With strict_keys, the same holds for keys that may be only a part of a transaction.
-	InDoubt       bool `protobuf:"varint,3,opt,name=in_doubt,json=inDoubt,proto3" json:"in_doubt,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// count as objects_in_doubt.
+	InDoubt bool `protobuf:"varint,3,opt,name=in_doubt,json=inDoubt,proto3" json:"in_doubt,omitempty"`
+	// partial_transactions, with strict_keys, has the member write the strict keys that may be only a part of a transaction too.
+	// Without it, they count as strict_keys_in_doubt.
+	PartialTransactions bool `protobuf:"varint,4,opt,name=partial_transactions,json=partialTransactions,proto3" json:"partial_transactions,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *SalvageRequest) Reset() {
@@ -1998,6 +2001,13 @@ func (x *SalvageRequest) GetInDoubt() bool {
 	return false
 }
 
+func (x *SalvageRequest) GetPartialTransactions() bool {
+	if x != nil {
+		return x.PartialTransactions
+	}
+	return false
+}
+
 type SalvageProgress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// member and member_id are the name and the id of the member whose directory is read.
@@ -2030,13 +2040,15 @@ type SalvageProgress struct {
 	// The cluster's value stays.
 	StrictKeysDiffering uint64 `protobuf:"varint,16,opt,name=strict_keys_differing,json=strictKeysDiffering,proto3" json:"strict_keys_differing,omitempty"`
 	// objects_in_doubt counts those of objects_left that may be wrong to write. Another salvage leaves them too, unless its
-	// request has in_doubt.
+	// request has in_doubt or, for strict_keys_in_doubt, partial_transactions.
 	ObjectsInDoubt uint64 `protobuf:"varint,17,opt,name=objects_in_doubt,json=objectsInDoubt,proto3" json:"objects_in_doubt,omitempty"`
 	// strict_keys_unfinished counts the lost strict keys that were in an unfinished transaction, whether or not they were
 	// written. The events salvage_in_doubt name them.
 	StrictKeysUnfinished uint64 `protobuf:"varint,18,opt,name=strict_keys_unfinished,json=strictKeysUnfinished,proto3" json:"strict_keys_unfinished,omitempty"`
-	unknownFields        protoimpl.UnknownFields
-	sizeCache            protoimpl.SizeCache
+	// strict_keys_in_doubt counts those of objects_in_doubt that may be only a part of a transaction.
+	StrictKeysInDoubt uint64 `protobuf:"varint,19,opt,name=strict_keys_in_doubt,json=strictKeysInDoubt,proto3" json:"strict_keys_in_doubt,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *SalvageProgress) Reset() {
@@ -2191,6 +2203,13 @@ func (x *SalvageProgress) GetObjectsInDoubt() uint64 {
 func (x *SalvageProgress) GetStrictKeysUnfinished() uint64 {
 	if x != nil {
 		return x.StrictKeysUnfinished
+	}
+	return 0
+}
+
+func (x *SalvageProgress) GetStrictKeysInDoubt() uint64 {
+	if x != nil {
+		return x.StrictKeysInDoubt
 	}
 	return 0
 }
@@ -2870,12 +2889,13 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\areached\x18\x03 \x03(\tR\areached\x12'\n" +
 	"\x0fmoves_cancelled\x18\x04 \x01(\rR\x0emovesCancelled\x12\x1f\n" +
 	"\vfeeds_reset\x18\x05 \x03(\tR\n" +
-	"feedsReset\"j\n" +
+	"feedsReset\"\x9d\x01\n" +
 	"\x0eSalvageRequest\x12\x1c\n" +
 	"\tdirectory\x18\x01 \x01(\tR\tdirectory\x12\x1f\n" +
 	"\vstrict_keys\x18\x02 \x01(\bR\n" +
 	"strictKeys\x12\x19\n" +
-	"\bin_doubt\x18\x03 \x01(\bR\ainDoubt\"\xc6\x05\n" +
+	"\bin_doubt\x18\x03 \x01(\bR\ainDoubt\x121\n" +
+	"\x14partial_transactions\x18\x04 \x01(\bR\x13partialTransactions\"\xf7\x05\n" +
 	"\x0fSalvageProgress\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x1b\n" +
 	"\tmember_id\x18\x02 \x01(\tR\bmemberId\x12)\n" +
@@ -2897,7 +2917,8 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x13strict_keys_written\x18\x0f \x01(\x04R\x11strictKeysWritten\x122\n" +
 	"\x15strict_keys_differing\x18\x10 \x01(\x04R\x13strictKeysDiffering\x12(\n" +
 	"\x10objects_in_doubt\x18\x11 \x01(\x04R\x0eobjectsInDoubt\x124\n" +
-	"\x16strict_keys_unfinished\x18\x12 \x01(\x04R\x14strictKeysUnfinished2\xf5\x0e\n" +
+	"\x16strict_keys_unfinished\x18\x12 \x01(\x04R\x14strictKeysUnfinished\x12/\n" +
+	"\x14strict_keys_in_doubt\x18\x13 \x01(\x04R\x11strictKeysInDoubt2\xf5\x0e\n" +
 	"\x05Admin\x12C\n" +
 	"\x06Status\x12\x17.ringd.v1.StatusRequest\x1a\x18.ringd.v1.StatusResponse\"\x06\x82\x90\x1c\x02\x18\x01\x12=\n" +
 	"\x04Ring\x12\x15.ringd.v1.RingRequest\x1a\x16.ringd.v1.RingResponse\"\x06\x82\x90\x1c\x02\x18\x01\x12F\n" +

@@ -114,8 +114,9 @@ type SalvageScope struct {
 	// StrictKeys selects the strict keys that the cluster has no value for.
 	StrictKeys bool
 	// InDoubt selects the values that may bring back deleted data, or count an increment twice.
-	// With StrictKeys, it also selects the strict keys that may be only a part of a transaction.
 	InDoubt bool
+	// PartialTransactions makes StrictKeys also select the keys that may be only a part of a transaction.
+	PartialTransactions bool
 }
 
 // SalvageProgress is the progress of admin.Backend.Salvage since it began.
@@ -134,9 +135,10 @@ type SalvageProgress struct {
 	// objects that could be neither delivered to an owner nor stored as a hint, and the strict keys
 	// that could not be read or written.
 	ObjectsHinted, ObjectsLeft int
-	// ObjectsInDoubt counts those of ObjectsLeft that only SalvageScope.InDoubt selects.
-	ObjectsInDoubt int
-	RecordsDamaged int
+	// ObjectsInDoubt counts those of ObjectsLeft that are written only on request. StrictKeysInDoubt of
+	// them need SalvageScope.PartialTransactions, and the others SalvageScope.InDoubt.
+	ObjectsInDoubt, StrictKeysInDoubt int
+	RecordsDamaged                    int
 	// StrictKeysUnfinished counts the lost strict keys that were in an unfinished transaction.
 	StrictKeysUnfinished int
 	// The next three fields count the strict (linearizable) keys that have an unexpired value in

@@ -53,7 +53,7 @@ var (
 	SalvageInDoubt = warning("salvage_in_doubt",
 		"a lost key was in an unfinished transaction, of which only a part may have taken effect: check the transaction's keys. A Redis key is named by its hash tag, if it has one")
 	SalvageKeyDiffers = warning("salvage_key_differs",
-		"a strict key keeps its value, although the salvaged directory may have a newer one: check it before you write the missing keys with --in-doubt").perMinute(1000)
+		"a strict key keeps its value, although the salvaged directory may have a newer one: check it before you write the missing keys with --partial-transactions").perMinute(1000)
 	StoreCorrupt    = failure("store_corrupt", "corruption on disk")
 	StoreError      = failure("store_error", "the store reports an error").perMinute(6)
 	StoreFailed     = failure("store_failed", "the store has failed: exiting").final()

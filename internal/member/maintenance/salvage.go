@@ -45,10 +45,8 @@ type salvageJob struct {
 	scope  reports.SalvageScope
 	// decided has the states that joint writes have decided, and that the store lacks at their keys.
 	decided map[replica.Key]replica.JointState
-	// unfinished has the keys of the transactions that may have taken effect only in part. If
-	// hasUnknownTransaction is set, any other strict key may belong to such a transaction too.
-	unfinished            map[replica.Key]bool
-	hasUnknownTransaction bool
+	// unfinished has the keys of the transactions that may have taken effect only in part.
+	unfinished map[replica.Key]bool
 	// salt turns an actor into a new one of the same class.
 	salt causal.Actor
 
@@ -57,9 +55,8 @@ type salvageJob struct {
 		progress reports.SalvageProgress
 		// named has the keys that were reported as in doubt.
 		named map[replica.Key]bool
-		// diverged has the reason, if any, for which a diverged key keeps all missing strict keys from being
-		// written. Its index says whether these are Redis' keys.
-		diverged map[bool]error
+		// doubtOfAll says why any missing strict key may be only a part of a transaction, or is nil.
+		doubtOfAll error
 	}
 }
 
@@ -96,7 +93,6 @@ func (mr *Runner) Salvage(ctx context.Context, scope reports.SalvageScope, repor
 	s := &salvageJob{runner: mr, old: old, store: disk, report: report, scope: scope}
 	s.unfinished = make(map[replica.Key]bool)
 	s.mu.named = make(map[replica.Key]bool)
-	s.mu.diverged = make(map[bool]error)
 	s.salt = causal.Actor(rand.Uint64() << 8)
 	s.count(func(p *reports.SalvageProgress) {
 		p.Member = old.ID()
@@ -111,7 +107,8 @@ func (mr *Runner) Salvage(ctx context.Context, scope reports.SalvageScope, repor
 		return replica.Errorf(replica.KindUnavailable, "the unfinished transactions in %s can't be checked: %v", scope.Directory, err)
 	}
 	s.readLedgers(ctx, partitions)
-	if scope.StrictKeys && !scope.InDoubt {
+	if scope.StrictKeys && !scope.PartialTransactions {
+		s.doubtAll(s.checkOtherDisks(partitions))
 		forEachConcurrently(ctx, clusterState.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) {
 			s.findDiverged(ctx, p)
 		})
@@ -135,12 +132,20 @@ type inDoubtError string
 
 func (e inDoubtError) Error() string { return string(e) }
 
+// A partialError is like an inDoubtError, for a strict key that may be only a part of a transaction.
+type partialError string
+
+func (e partialError) Error() string { return string(e) }
+
 // reportLeft reports that objects of p could not be salvaged, and why.
 func (s *salvageJob) reportLeft(p ring.PartitionID, objects int, err error) {
 	s.count(func(sum *reports.SalvageProgress) {
 		sum.ObjectsLeft += objects
 		sum.LastError = err
-		if _, isInDoubt := errors.AsType[inDoubtError](err); isInDoubt {
+		if _, isPartial := errors.AsType[partialError](err); isPartial {
+			sum.ObjectsInDoubt += objects
+			sum.StrictKeysInDoubt += objects
+		} else if _, isInDoubt := errors.AsType[inDoubtError](err); isInDoubt {
 			sum.ObjectsInDoubt += objects
 		} else if !slices.Contains(sum.PartitionsLeft, p) {
 			sum.PartitionsLeft = append(slices.Clone(sum.PartitionsLeft), p)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/feature/redis/store"
 	"github.com/ringd/ringd/replica"
@@ -15,31 +14,55 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// A strict key has *diverged* if the cluster has another value for it than the store being salvaged, and
-// can't show that this value came after the store's. The cluster may then have lost a write of that key,
-// which a salvage never brings back. A finished transaction leaves no list of its keys, so any missing key
-// may be another part of the same transaction, and is in doubt. Transactions never mix Redis' keys with others.
+// A finished transaction leaves no list of its keys. So if the cluster may have lost a write that this salvage
+// does not bring back, any missing strict key may be another part of the same transaction, and is in doubt.
+// There are two such cases:
+//   - Only other lost disks have the write.
+//   - The key has *diverged*: the cluster has another value for it than the store being salvaged, and can't
+//     show that this value came after the store's. A salvage never replaces a value.
 
-// findDiverged compares the strict keys of the store with the cluster's, and sets s.mu.diverged. It has to
-// run before any key is salvaged. Records that can't be read are reported later, by s.partition.
+// fitsTransactions reports whether transactions can write the keys of t.
+func fitsTransactions(t replica.BucketType) bool { return t.Linearizable && t.Name != replica.OwnType }
+
+// checkOtherDisks returns an error if an acknowledged write of a strict key may be only on other lost disks.
+// A majority of the key's owners has stored such a write, so that takes a majority of other lost owners.
+// An owner that is down counts as lost, because it may be the next to be removed.
+func (s *salvageJob) checkOtherDisks(partitions []ring.PartitionID) error {
+	oldState, err := s.old.State()
+	if err != nil {
+		return partialError(fmt.Sprintf("it may belong to one transaction with a key on another lost disk, which can't be checked: %v", err))
+	}
+	members := s.runner.node.State().Members
+	isAvailable := func(id ring.MemberID) bool {
+		m, isMember := members[id]
+		return id == s.old.ID() || (isMember && !m.Gone && s.runner.coord.Reaches(id))
+	}
+	for _, t := range oldState.BucketTypes {
+		if !fitsTransactions(t) {
+			continue
+		}
+		for _, p := range partitions {
+			owners := oldState.Ring.FirstOwners(p, t.N)
+			if lost := slices.DeleteFunc(slices.Clone(owners), isAvailable); len(lost) > len(owners)/2 {
+				return partialError("it may belong to one transaction with a key whose newest value is only on another lost disk")
+			}
+		}
+	}
+	return nil
+}
+
+// findDiverged compares the strict keys of the store with the cluster's. It has to run before any key is
+// salvaged. Records that can't be read are reported later, by s.partition.
 func (s *salvageJob) findDiverged(ctx context.Context, p ring.PartitionID) {
 	types := s.runner.node.State().BucketTypes
-	fitsTransactions := func(f vnode.Found) bool {
-		return f.Err == nil && types[f.Item.Key.Type].Linearizable && f.Item.Key.Type != replica.OwnType
-	}
-	_ = pages(ctx, s.store, p, 0, fitsTransactions, func(items []replica.Item) bool {
+	isWanted := func(f vnode.Found) bool { return f.Err == nil && fitsTransactions(types[f.Item.Key.Type]) }
+	_ = pages(ctx, s.store, p, 0, isWanted, func(items []replica.Item) bool {
 		forEachConcurrently(ctx, salvageStrictKeys, items, func(item replica.Item) {
-			if err := s.checkNotDiverged(ctx, item); err != nil {
-				s.mu.Lock()
-				defer s.mu.Unlock()
-				s.mu.diverged[isRedis(item.Key)] = err
-			}
+			s.doubtAll(s.checkNotDiverged(ctx, item))
 		})
 		return true
 	})
 }
-
-func isRedis(k replica.Key) bool { return k.Type == state.RedisType }
 
 // checkNotDiverged returns an error if the strict key in item has diverged, or can't be compared.
 func (s *salvageJob) checkNotDiverged(ctx context.Context, item replica.Item) error {
@@ -56,15 +79,15 @@ func (s *salvageJob) checkNotDiverged(ctx context.Context, item replica.Item) er
 	}
 	name, hasDiverged, err := s.compareStrict(ctx, k, o.State())
 	if err != nil {
-		return fmt.Errorf("without --in-doubt, it waits until the key %q in bucket %q can be compared with the cluster's: %w",
+		return fmt.Errorf("it waits until the key %q in bucket %q can be compared with the cluster's: %w",
 			store.NameOf(k), k.Bucket, err)
 	}
 	if !hasDiverged {
 		return nil
 	}
 	event.SalvageKeyDiffers.Report(s.runner.log, "bucket_type", k.Type, "bucket", k.Bucket, "key", name)
-	return inDoubtError(fmt.Sprintf("it may belong to one transaction with a key whose newer value was lost, such as %q in bucket %q: "+
-		"check the keys that the events salvage_key_differs name, because --in-doubt writes only the missing keys", name, k.Bucket))
+	return partialError(
+		fmt.Sprintf("it may belong to one transaction with a key that may have lost a write, such as %q in bucket %q", name, k.Bucket))
 }
 
 // compareStrict reports whether k, whose state in the store is old, has diverged. name is that of the key,

@@ -22,8 +22,7 @@ import (
 // lost, and otherwise removes that record. Either value of a lost key may thus contradict the keys
 // that have survived. So the key is *in doubt*: a salvage names it, and writes it only on request.
 
-const errUnfinished = inDoubtError(
-	"it may belong to an unfinished transaction: with --in-doubt it is written, although the transaction may then be incomplete")
+const errUnfinished = partialError("it may belong to an unfinished transaction")
 
 // readLedgers enters in s.unfinished the keys that have a lock or a commit record, and the keys that
 // the commit records name. It has to run before any key is salvaged.
@@ -79,7 +78,7 @@ func ledgerOf(o causal.Object) (txn.Ledger, error) {
 
 // reportUnknownTransaction reports that the keys of an unfinished transaction can't be read.
 func (s *salvageJob) reportUnknownTransaction(err error) {
-	s.hasUnknownTransaction = true
+	s.doubtAll(errUnfinished)
 	s.count(func(sum *reports.SalvageProgress) {
 		sum.RecordsDamaged++
 		sum.LastError = fmt.Errorf("the record of an unfinished transaction can't be read: %w", err)
@@ -88,17 +87,24 @@ func (s *salvageJob) reportUnknownTransaction(err error) {
 
 // mayWrite reports whether the operator has asked for the strict key k, should the cluster lack it.
 func (s *salvageJob) mayWrite(k replica.Key) bool {
-	return s.scope.StrictKeys && (s.scope.InDoubt || s.doubtOf(k) == nil)
+	return s.scope.StrictKeys && (s.scope.PartialTransactions || s.doubtOf(k) == nil)
 }
 
 // doubtOf returns why the strict key k may be only a part of a transaction, or nil.
 func (s *salvageJob) doubtOf(k replica.Key) error {
-	if s.hasUnknownTransaction || s.unfinished[k] {
+	if s.unfinished[k] {
 		return errUnfinished
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.mu.diverged[isRedis(k)]
+	return s.mu.doubtOfAll
+}
+
+// doubtAll puts all missing strict keys in doubt, unless reason is nil.
+func (s *salvageJob) doubtAll(reason error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.doubtOfAll = cmp.Or(reason, s.mu.doubtOfAll)
 }
 
 // leaveMissing reports that the cluster lacks keys that are stored in k, for which s.mayWrite is false.

@@ -61,7 +61,8 @@ func TestLostDiskLeavesNoTombstone(t *testing.T) {
 	values := func() [][]string {
 		return [][]string{membertest.Values(t, a, replaced), membertest.Values(t, a, kept), membertest.Values(t, a, deleted)}
 	}
-	expect.NoError(t, a.Salvage(t.Context(), reports.SalvageScope{Directory: old.Config.DataDir, StrictKeys: true}, report))
+	otherFlags := reports.SalvageScope{Directory: old.Config.DataDir, StrictKeys: true, PartialTransactions: true}
+	expect.NoError(t, a.Salvage(t.Context(), otherFlags, report))
 	expect.Equal(t, "objects left", got.ObjectsLeft, 2)
 	expect.Says(t, got.LastError, "lost or deleted since")
 	expect.Equal(t, "values", values(), [][]string{{"old"}, {"kept"}, nil})

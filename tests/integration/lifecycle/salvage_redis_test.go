@@ -90,7 +90,7 @@ func TestSalvageRedisKeys(t *testing.T) {
 		execute("set {a}x 100; del {a}y")
 		differing := strings.Count(transaction, "decrby")
 		lastError = salvage(map[replica.Key][]byte{tagged: causal.AppendObject(nil, o)}, strictKeys, counts{Differing: differing, Left: 1})
-		expect.Equal(t, "the error names the flag", strings.Contains(lastError, "--in-doubt"), true)
+		expect.Equal(t, "the error names the cause", strings.Contains(lastError, "transaction"), true)
 		expect.Equal(t, "keys of the finished transaction", execute("mget {a}x {a}y"), "*2 $3 100 _")
 	}
 
@@ -102,11 +102,11 @@ func TestSalvageRedisKeys(t *testing.T) {
 	primary, finished := keyset.Of(command.Key{Name: "primary"}).Key(), keyset.Of(command.Key{Name: "finished"}).Key()
 	committed := map[replica.Key][]byte{primary: withCommit(t, disk[primary], finished), finished: disk[finished]}
 	lastError = salvage(committed, strictKeys, counts{Left: 2})
-	expect.Equal(t, "the error names the flag", strings.Contains(lastError, "--in-doubt"), true)
+	expect.Equal(t, "the error names the cause", strings.Contains(lastError, "transaction"), true)
 	isNamed := strings.Contains(lastError, `key "primary"`) || strings.Contains(lastError, `key "finished"`)
 	expect.Equal(t, "the error has the name of a Redis key: "+lastError, isNamed, true)
 	expect.Equal(t, "keys of the transaction", execute("exists primary finished"), ":0")
-	salvage(committed, reports.SalvageScope{StrictKeys: true, InDoubt: true}, counts{Written: 2})
+	salvage(committed, reports.SalvageScope{StrictKeys: true, PartialTransactions: true}, counts{Written: 2})
 	expect.Equal(t, "keys of the transaction with the flag", execute("exists primary finished"), ":2")
 }
 

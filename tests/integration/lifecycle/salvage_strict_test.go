@@ -7,11 +7,14 @@ import (
 	"hash/crc32"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/datadir"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/member"
@@ -107,6 +110,7 @@ func TestSalvageStrictKeys(t *testing.T) {
 			p.ObjectsLeft - p.ObjectsInDoubt, p.ObjectsInDoubt, p.StrictKeysUnfinished, p.RecordsDamaged,
 		}
 		expect.Equal(t, "counts; last error: "+p.LastError, got, want)
+		expect.Equal(t, "strict keys in doubt", p.StrictKeysInDoubt, want.InDoubt)
 		expect.Equal(t, "copies changed or hinted", p.CopiesChanged+p.ObjectsHinted, 0)
 		expect.Equal(t, "an error and its partition are reported", p.LastError != "" && len(p.PartitionsLeft) == 1, want.Left > 0)
 	}
@@ -116,7 +120,7 @@ func TestSalvageStrictKeys(t *testing.T) {
 	}
 	runInDoubt := func(t *testing.T, want counts) {
 		t.Helper()
-		runWith(t, &ringdv1.SalvageRequest{StrictKeys: true, InDoubt: true}, want)
+		runWith(t, &ringdv1.SalvageRequest{StrictKeys: true, PartialTransactions: true}, want)
 	}
 	kv := membertest.StrictClientOf(t, b, "strict")
 	newKey := func() replica.Key { return membertest.KeyIn(a, "strict", 3) }
@@ -168,6 +172,40 @@ func TestSalvageStrictKeys(t *testing.T) {
 			expect.Equal(t, "keys that events name", a.Metric(t, "events_total", "salvage_key_differs")-named, 1)
 			runInDoubt(t, counts{Differing: uint64(differing), Written: 1})
 		}
+	})
+	// The disk has only bob. Alice's part of the transaction is lost if a majority of her owners is.
+	t.Run("a finished transaction with a key on other lost disks", func(t *testing.T) {
+		path := old.Path(datadir.StateFile)
+		saved := expect.Got(os.ReadFile(path))(t)
+		defer func() { expect.NoError(t, os.WriteFile(path, saved, 0o600)) }()
+		// hadOwners gives the disk a state in which these members stand for a and b.
+		hadOwners := func(first, second ring.MemberID) {
+			from, to := []string{a.ID.String(), b.ID.String()}, []string{first.String(), second.String()}
+			slices.Sort(from) // a ring lists its members in order
+			slices.Sort(to)
+			ids := strings.NewReplacer(from[0], to[0], from[1], to[1], old.ID.String(), ring.MemberID{3}.String())
+			encoded := []byte(ids.Replace(string(expect.Got(a.State().Encode())(t))))
+			expect.NoError(t, expect.ErrOf(state.Decode(encoded)))
+			expect.NoError(t, os.WriteFile(path, encoded, 0o600))
+		}
+		lost, alsoLost := ring.MemberID{1}, ring.MemberID{2}
+		bob := newKey()
+		fill(t, map[replica.Key][]byte{bob: oldValue})
+		hadOwners(lost, alsoLost)
+		run(t, true, counts{InDoubt: 1})
+		runWith(t, &ringdv1.SalvageRequest{StrictKeys: true, InDoubt: true}, counts{InDoubt: 1})
+		expect.Equal(t, "bob is found", kv.Read(bob.Key).Found, false)
+		runInDoubt(t, counts{Written: 1})
+
+		for _, available := range []ring.MemberID{a.ID, old.ID} {
+			fill(t, map[replica.Key][]byte{newKey(): oldValue})
+			hadOwners(available, lost)
+			run(t, true, counts{Written: 1})
+		}
+
+		fill(t, map[replica.Key][]byte{newKey(): oldValue})
+		expect.NoError(t, os.Remove(path))
+		run(t, true, counts{InDoubt: 1})
 	})
 	t.Run("a key that was written after the disk's value causes no doubt", func(t *testing.T) {
 		alice, bob := newKey(), newKey()

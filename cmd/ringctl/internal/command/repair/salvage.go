@@ -33,9 +33,12 @@ expired. The value gets a new version, and keeps its content type, metadata and
 expiry. This can bring back a key that was deleted since, such as a released lock.
 A strict key that has a value in the cluster is never changed.
 
+--strict-keys leaves the keys that may be only a part of a transaction, as when
+another lost disk may have the rest. Check the keys that the events salvage_key_differs
+and salvage_in_doubt name, and then add --partial-transactions.
+
 Values in doubt are left too, unless --in-doubt is given. These are values that may
-bring back deleted or cleared data, increments that a restore may have counted
-already, and strict keys that may be only a part of a transaction.
+bring back deleted or cleared data, and increments that a restore may have counted.
 
 The exit code is 1 if records are corrupt or could not be delivered. Run the command
 again to deliver the rest. It is also 1 if values in doubt, or strict keys without a
@@ -46,6 +49,9 @@ value in the cluster, were left alone. Without these flags, salvaging twice does
 			return nil, cobra.ShellCompDirectiveFilterDirs
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if request.PartialTransactions && !request.StrictKeys {
+				return exit.Usagef("--partial-transactions needs --strict-keys")
+			}
 			dir, err := filepath.Abs(args[0])
 			if err != nil {
 				return exit.Usagef("DIR %q: %v", args[0], err)
@@ -57,7 +63,9 @@ value in the cluster, were left alone. Without these flags, salvaging twice does
 	cmd.Flags().BoolVar(&request.StrictKeys, "strict-keys", false,
 		"write strict keys that have no value in the cluster; this can bring back keys that were deleted since")
 	cmd.Flags().BoolVar(&request.InDoubt, "in-doubt", false,
-		"write the values that are in doubt too; this can bring back deleted data, count twice, or write a part of a transaction")
+		"write the values that are in doubt too; this can bring back deleted data, or count twice")
+	cmd.Flags().BoolVar(&request.PartialTransactions, "partial-transactions", false,
+		"with --strict-keys, also write the keys that may be only a part of a transaction")
 	return cmd
 }
 
@@ -141,10 +149,15 @@ func salvageFailure(request *ringdv1.SalvageRequest, p *ringdv1.SalvageProgress)
 		problems = append(problems, fmt.Sprintf("%d lost keys were in unfinished transactions, which may have taken effect only in part", n))
 		hints = append(hints, `check the keys that "ringctl events --kind salvage_in_doubt" names`)
 	}
-	if n := p.GetObjectsInDoubt(); n > 0 {
+	if n := p.GetStrictKeysInDoubt(); n > 0 {
+		problems = append(problems, fmt.Sprintf("%d strict keys may be only a part of a transaction, and were not written", n))
+		hints = append(hints, `run this command for each lost disk, check the keys that "ringctl events --kind salvage_key_differs" names, `+
+			"which keep their values, and then add --partial-transactions to write the missing keys")
+	}
+	if n := p.GetObjectsInDoubt() - p.GetStrictKeysInDoubt(); n > 0 {
 		problems = append(problems, fmt.Sprintf("%d objects are in doubt, and were not written", n))
 		if !request.GetInDoubt() {
-			hints = append(hints, "--in-doubt writes them all, which can bring back deleted data, count twice, or write a part of a transaction")
+			hints = append(hints, "--in-doubt writes them all, which can bring back deleted data, or count twice")
 		}
 	}
 	if n := p.GetObjectsLeft() - p.GetObjectsInDoubt(); n > 0 || len(p.GetPartitionsLeft()) > 0 {
