@@ -57,6 +57,22 @@ func Fold(o Object, options FoldOptions) Object {
 	return Object{Context: o.Context, Siblings: shown, Spent: o.Spent}
 }
 
+// Winner returns the sibling that last-write-wins chooses, even if it has expired. o must have a sibling.
+func (o Object) Winner() Sibling { return newest(distinct(o.Siblings))[0] }
+
+// Losers returns the siblings of o that can be deleted so that only the winner shows, with or without
+// last-write-wins. The newest come first, because a retry might win once its first attempt is gone.
+func (o Object) Losers(winner Sibling) []Sibling {
+	losers := slices.DeleteFunc(slices.Clone(o.Siblings), func(s Sibling) bool {
+		// The deletion of one attempt of an exactly-once write would void the others.
+		isWinner := s.Dot == winner.Dot || (s.Request == winner.Request && s.Request != RequestID{})
+		// A tombstone shows only beside a value, and never if a sweep has written it.
+		return isWinner || (s.Tombstone && (winner.Tombstone || s.Expiry != 0))
+	})
+	slices.SortFunc(losers, func(a, b Sibling) int { return cmp.Compare(b.Time, a.Time) })
+	return losers
+}
+
 // distinct returns the siblings with only the first attempt of each request: the one with the
 // lowest timestamp, and then the smallest dot. This keeps a delayed retry from winning against
 // later writes.

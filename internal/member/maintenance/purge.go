@@ -167,7 +167,7 @@ func (mr *Runner) sweep(ctx context.Context) (time.Time, error) {
 }
 
 // sweepSiblings deletes the expired siblings of keys that have other values, and the losers of
-// last-write-wins. No index lists them, so it reads the keys of all bucket types with siblings.
+// last-write-wins and of registers. No index lists them, so it reads all keys that may have some.
 //
 // Losers stay unless the member has all writes up to the given time: if the first attempt of a retried
 // winner is missing, a loser may yet win.
@@ -175,12 +175,18 @@ func (mr *Runner) sweepSiblings(ctx context.Context, by time.Time, hasAllWrites 
 	clusterState := mr.node.State()
 	for _, t := range clusterState.BucketTypes {
 		sweepsLosers := hasAllWrites && clusterState.Has(state.CapabilitySweepsLosers) && !onlyReceives(clusterState, t.Name)
-		if t.Linearizable || t.Data.Kind != crdt.None || t.Name == state.RedisPagesType || (t.LastWriteWins && !sweepsLosers) {
+		var hidden hiddenSiblings
+		switch kind := t.Data.Kind; {
+		case t.Linearizable || t.Name == state.RedisPagesType:
 			continue
-		}
-		hidden := func(o causal.Object) []causal.Sibling { return expiredValues(o, by) }
-		if t.LastWriteWins {
-			hidden = func(o causal.Object) []causal.Sibling { return losingValues(o, by) }
+		case kind == crdt.None && !t.LastWriteWins:
+			hidden = func(_ string, o causal.Object) []causal.Sibling { return expiredValues(o, by) }
+		case sweepsLosers && t.LastWriteWins:
+			hidden = func(_ string, o causal.Object) []causal.Sibling { return losersBy(o, by) }
+		case sweepsLosers && (kind == crdt.Register || kind == crdt.Map):
+			hidden = func(name string, o causal.Object) []causal.Sibling { return registerLosersBy(kind, name, o, by) }
+		default:
+			continue
 		}
 		for _, p := range allPartitions(clusterState) {
 			if !clusterState.Ring.IsOwner(p, t.N, mr.self) {
@@ -211,28 +217,43 @@ func expiredValues(o causal.Object, by time.Time) []causal.Sibling {
 	return slices.DeleteFunc(o.Siblings, func(s causal.Sibling) bool { return s.Tombstone || !s.Expired(by.UnixMilli()) })
 }
 
-// losingValues returns the values of o that have lost, by last-write-wins, against a write up to the given
-// time. The newest come first, because a retry might win once its first attempt is gone.
-func losingValues(o causal.Object, by time.Time) []causal.Sibling {
+// losersBy returns the siblings of o that have lost, by last-write-wins, against a write up to the given time.
+func losersBy(o causal.Object, by time.Time) []causal.Sibling {
 	if len(o.Siblings) < 2 {
 		return nil
 	}
-	winner := causal.Fold(o, causal.FoldOptions{LastWriteWins: true}).Siblings[0]
+	winner := o.Winner()
 	if winner.Time.Time().After(by) {
 		return nil
 	}
-	losers := slices.DeleteFunc(o.Siblings, func(s causal.Sibling) bool {
-		// The deletion of one attempt of an exactly-once write would void the others.
-		isWinner := s.Dot == winner.Dot || (s.Request == winner.Request && s.Request != causal.RequestID{})
-		return s.Tombstone || isWinner
-	})
-	slices.SortFunc(losers, func(a, b causal.Sibling) int { return cmp.Compare(b.Time, a.Time) })
-	return losers
+	return o.Losers(winner)
 }
 
-// sweepSiblingsIn deletes the siblings that hidden returns for the objects in a range of the store, in
-// that order. The function may modify its argument.
-func (mr *Runner) sweepSiblingsIn(ctx context.Context, lower, upper []byte, hidden func(causal.Object) []causal.Sibling) error {
+// registerLosersBy is like losersBy for a part of a data type. It returns nil unless the part is a
+// register that has a value at the given time.
+func registerLosersBy(kind crdt.Kind, name string, o causal.Object, by time.Time) []causal.Sibling {
+	values := o.WithoutTombstones() // a removal does not compete with the values of a register
+	if len(values.Siblings) < 2 {
+		return nil
+	}
+	_, name, _ = crdt.CutObject(name)
+	current := o.Current(by.UnixMilli()).WithoutTombstones()
+	if part, err := crdt.ParsePart(name); err != nil || part.Kind(kind) != crdt.Register || !current.Live() {
+		return nil
+	}
+	winner := current.Winner()
+	if winner.Time.Time().After(by) {
+		return nil
+	}
+	return values.Losers(winner)
+}
+
+// hiddenSiblings returns the siblings of a key that no read shows, in the order in which to delete them.
+// It may modify o.
+type hiddenSiblings func(key string, o causal.Object) []causal.Sibling
+
+// sweepSiblingsIn deletes the hidden siblings of the objects in a range of the store.
+func (mr *Runner) sweepSiblingsIn(ctx context.Context, lower, upper []byte, hidden hiddenSiblings) error {
 	for lower != nil && ctx.Err() == nil {
 		var deletions []replica.Write
 		var next []byte
@@ -244,8 +265,8 @@ func (mr *Runner) sweepSiblingsIn(ctx context.Context, lower, upper []byte, hidd
 			}
 			size += len(key) + len(record)
 			o, _ := causal.DecodeObject(record) // a scrub restores the corrupt records
-			for _, s := range hidden(o) {
-				if k, err := storage.ParseDataKey(key); err == nil {
+			if k, err := storage.ParseDataKey(key); err == nil {
+				for _, s := range hidden(string(k.Key), o) {
 					name := replica.Key{Type: string(k.BucketType), Bucket: string(k.Bucket), Key: string(k.Key)}
 					deletions = append(deletions, replica.SweepSibling(name, s.Dot))
 				}

@@ -17,6 +17,7 @@ import (
 	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/replica/crdt"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 )
@@ -61,6 +62,34 @@ func TestPurgeFailsWhileAnotherMemberKeepsHints(t *testing.T) {
 	})
 }
 
+// storeConcurrent gives the owners an object of k whose siblings were written by different actors.
+func storeConcurrent(t *testing.T, k replica.Key, siblings []causal.Sibling, owners ...*membertest.Member) {
+	t.Helper()
+	var o causal.Object
+	for i, s := range siblings {
+		s.Dot = causal.Dot{Actor: causal.Actor(i + 1), Counter: 1}
+		s.ValueSize = len(s.Value)
+		o = causal.Write(o, causal.Context{}, s)
+	}
+	store := replica.Store{Key: k, Object: causal.AppendObject(nil, o)}
+	for _, m := range owners {
+		expect.NoError(t, membertest.FailureOf(membertest.Ask(t, m, m, m.State().Partition(k), store)))
+	}
+}
+
+func prepareWholePurge(t *testing.T, c *membertest.Cluster) {
+	t.Helper()
+	for _, m := range c.Members {
+		wait.Limits{Attempt: wait.Within}.For(t, "a purge that reaches all members", func(ctx context.Context) error {
+			_, unreached, err := m.Maintenance.PreparePurge(ctx)
+			if err == nil && len(unreached) > 0 {
+				return replica.Errorf(replica.KindUnavailable, "%q can't be reached", unreached)
+			}
+			return err
+		})
+	}
+}
+
 func TestPurgeErasesTheLosersOfLastWriteWins(t *testing.T) {
 	t.Parallel()
 	c := membertest.StartCluster(t, 2)
@@ -88,25 +117,9 @@ func TestPurgeErasesTheLosersOfLastWriteWins(t *testing.T) {
 	}
 	keyOf := func(name string) replica.Key { return replica.Key{Type: newest.Name, Bucket: "b", Key: name} }
 	for name, concurrent := range cases {
-		var o causal.Object
-		for i, s := range concurrent.siblings {
-			s.Dot = causal.Dot{Actor: causal.Actor(i + 1), Counter: 1}
-			o = causal.Write(o, causal.Context{}, s)
-		}
-		store := replica.Store{Key: keyOf(name), Object: causal.AppendObject(nil, o)}
-		for _, m := range c.Members {
-			expect.NoError(t, membertest.FailureOf(membertest.Ask(t, m, m, m.State().Partition(store.Key), store)))
-		}
+		storeConcurrent(t, keyOf(name), concurrent.siblings, c.Members...)
 	}
-	for _, m := range c.Members {
-		wait.Limits{Attempt: wait.Within}.For(t, "a purge that reaches all members", func(ctx context.Context) error {
-			_, unreached, err := m.Maintenance.PreparePurge(ctx)
-			if err == nil && len(unreached) > 0 {
-				return replica.Errorf(replica.KindUnavailable, "%q can't be reached", unreached)
-			}
-			return err
-		})
-	}
+	prepareWholePurge(t, c)
 	for name, concurrent := range cases {
 		k := keyOf(name)
 		shown := newest.Shown(membertest.Get(t, a, k), time.Now().UnixMilli())
@@ -119,6 +132,53 @@ func TestPurgeErasesTheLosersOfLastWriteWins(t *testing.T) {
 			record, _ := m.Store.Engine().Get(membertest.DataKey(m.State().Partition(k), k)) // a deleted key may be gone
 			expect.Equal(t, name+" keeps a loser", bytes.Contains(record, []byte("old")), false)
 		}
+	}
+}
+
+func TestPurgeErasesTheLosersOfRegisters(t *testing.T) {
+	t.Parallel()
+	c := membertest.StartCluster(t, 2)
+	for _, kind := range []crdt.Kind{crdt.Register, crdt.Map} {
+		dataType := replica.NewBucketType(fmt.Sprint("kind", int(kind)), 2)
+		dataType.Data.Kind = kind
+		c.Create(t, dataType)
+	}
+	keyOf := func(kind crdt.Kind, name string, fields ...crdt.Field) replica.Key {
+		return replica.Key{Type: fmt.Sprint("kind", int(kind)), Bucket: "b", Key: crdt.Part{Fields: fields}.Name(name)}
+	}
+	old, newer := causal.Sibling{Value: []byte("old"), Time: 1}, causal.Sibling{Value: []byte("new"), Time: 2}
+	expired := old
+	expired.Expiry = 1000
+	registers := make(map[replica.Key]string)
+	for name, siblings := range map[string][]causal.Sibling{
+		"overwritten":      {newer, old},
+		"beside a removal": {old, newer, {Tombstone: true, Time: 3}},
+		"expired":          {expired, newer},
+	} {
+		inMap := keyOf(crdt.Map, name, crdt.Field{Kind: crdt.Map, Name: "m"}, crdt.Field{Kind: crdt.Register, Name: "r"})
+		for _, k := range []replica.Key{keyOf(crdt.Register, name), inMap} {
+			storeConcurrent(t, k, siblings, c.Members...)
+			registers[k] = name + " in " + k.Type
+		}
+	}
+	flag := keyOf(crdt.Map, "k", crdt.Field{Kind: crdt.Flag, Name: "f"})
+	storeConcurrent(t, flag, []causal.Sibling{{Value: crdt.Enabled, Time: 1}, {Value: crdt.Disabled, Time: 2}}, c.Members...)
+	prepareWholePurge(t, c)
+	for _, m := range c.Members {
+		stored := func(k replica.Key) ([]byte, []causal.Sibling) {
+			record, err := m.Store.Engine().Get(membertest.DataKey(m.State().Partition(k), k))
+			expect.NoError(t, err)
+			o, err := causal.DecodeObject(record)
+			expect.NoError(t, err)
+			return record, o.Current(time.Now().UnixMilli()).Siblings
+		}
+		for k, name := range registers {
+			record, siblings := stored(k)
+			expect.Equal(t, "the value of "+name, string(crdt.Latest(siblings)), "new")
+			expect.Equal(t, name+" keeps a loser", bytes.Contains(record, []byte("old")), false)
+		}
+		_, siblings := stored(flag)
+		expect.Equal(t, "the flag, whose older write wins", crdt.IsEnabled(siblings, false), true)
 	}
 }
 

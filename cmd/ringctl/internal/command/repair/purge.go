@@ -36,7 +36,8 @@ overwritten or expired before the command. Members do that by themselves once in
 setting purge_every. A purge is no faster than transfer_rate, and continues after a
 restart. "ringctl status" shows up to which time the cluster is purged. With linked sites,
 that time stays before the expiry of a data type's entry until the sites have caught up,
-which members record every five minutes.
+which members record every five minutes. The names of deleted keys and map fields, and
+removed elements of sets, go with the first purge after their tombstones are removed.
 
 The exit code is 1 if a member can't be purged. The others then purge what they know to be
 deleted. With --wait the command shows the progress, and Ctrl-C ends only the waiting.`,
