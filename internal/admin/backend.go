@@ -26,6 +26,8 @@ type Backend interface {
 	Inspect(ctx context.Context, k replica.Key) ([]reports.Copy, error)
 	// InspectEntries is like Inspect, for a set or a map. k is the prefix of the names of its parts.
 	InspectEntries(ctx context.Context, k replica.Key) ([]reports.Copy, error)
+	// HasLosers reports whether last-write-wins hides a sibling of any key of a bucket type. It needs all owners.
+	HasLosers(ctx context.Context, bucketType string) (bool, error)
 
 	// Self describes this member.
 	Self() Self

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -89,7 +90,8 @@ func (s *Admin) UpdateBucketType(
 		return nil, err
 	}
 	var t replica.BucketType
-	err := s.backend.Change(ctx, func(clusterState *state.State) (state.Command, error) {
+	areLosersChecked := false
+	change := func(clusterState *state.State) (state.Command, error) {
 		was, err := bucketTypeOf(clusterState, r.GetBucketType().GetName())
 		if err != nil {
 			return state.Command{}, err
@@ -119,13 +121,43 @@ func (s *Admin) UpdateBucketType(
 		t.Everywhere = t.Everywhere || r.GetBucketType().GetEverywhere()
 		t.Linearizable = t.Linearizable || r.GetBucketType().GetStrict()
 		update, err := dryRun(clusterState, state.Command{UpdateBucketType: &t, TypeWas: &was})
-		return update, cmp.Or(err, checkResolutionChange(was, t))
-	})
+		err = cmp.Or(err, checkResolutionChange(was, t))
+		if err == nil && was.LastWriteWins && !t.LastWriteWins && !areLosersChecked {
+			err = errLosersUnchecked
+		}
+		return update, err
+	}
+	err := s.backend.Change(ctx, change)
+	if errors.Is(err, errLosersUnchecked) {
+		if err = s.checkNoLosers(ctx, t.Name); err == nil {
+			areLosersChecked = true
+			err = s.backend.Change(ctx, change)
+		}
+	}
 	if err != nil {
 		return nil, grpcfront.StatusOf(err)
 	}
 	s.backend.Spread()
 	return &ringdv1.UpdateBucketTypeResponse{BucketType: typeTo(t)}, nil
+}
+
+// errLosersUnchecked ends a change of the cluster state that has to wait for checkNoLosers. That check may
+// take longer than a change is allowed to.
+var errLosersUnchecked = errors.New("the losers of last-write-wins are not checked yet")
+
+// checkNoLosers returns an error if a key of a bucket type would gain siblings without last-write-wins.
+func (s *Admin) checkNoLosers(ctx context.Context, bucketType string) error {
+	hasLosers, err := s.backend.HasLosers(ctx, bucketType)
+	switch {
+	case err != nil:
+		return replica.Errorf(replica.KindUnavailable,
+			"last_write_wins stays on, because the keys of bucket type %q could not be read from all owners: %v", bucketType, err)
+	case hasLosers:
+		return replica.Errorf(replica.KindPrecondition,
+			"without last_write_wins, overwritten or deleted values of bucket type %q would come back: "+
+				`pause its writers, erase these values with "ringctl purge --wait", and try again`, bucketType)
+	}
+	return nil
 }
 
 // checkResolutionChange returns an error if an update from was to t must not change how the type

@@ -24,6 +24,8 @@ func (baseMember) TimeOfDay() clock.Span { return clock.Exactly(clock.Now()) }
 
 func (baseMember) Spread() {}
 
+func (baseMember) HasLosers(context.Context, string) (bool, error) { return false, nil }
+
 func (baseMember) IncompleteOwners(context.Context) map[ring.PartitionID][]ring.MemberID { return nil }
 
 var errInjected = &replica.Error{Kind: replica.KindUnavailable, Message: "injected"}

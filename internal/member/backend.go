@@ -239,6 +239,16 @@ func (m *Member) InspectEntries(ctx context.Context, k replica.Key) ([]reports.C
 	return c.InspectEntries(ctx, k)
 }
 
+// HasLosers implements admin.Backend.
+func (m *Member) HasLosers(ctx context.Context, bucketType string) (bool, error) {
+	c, leave, err := m.enter()
+	if err != nil {
+		return false, err
+	}
+	defer leave()
+	return c.HasLosers(ctx, bucketType)
+}
+
 // BucketType implements admin.Backend.
 func (m *Member) BucketType(ctx context.Context, name string) (replica.BucketType, error) {
 	c, leave, err := m.enter()

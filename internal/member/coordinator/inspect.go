@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/admin/reports"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/replica/causal"
+	"github.com/ringd/ringd/ring"
 )
 
 const (
@@ -44,18 +46,8 @@ func (c *Coordinator) inspect(
 	copies := make([]reports.Copy, len(v.Owners))
 	var asked sync.WaitGroup
 	for i, o := range v.Owners {
-		ask := func(m replica.Message) (replica.Message, error) {
-			return c.exchange(ctx, replica.Envelope{
-				From:      c.self,
-				To:        o.ID,
-				Epoch:     v.Epoch,
-				Partition: v.Partition,
-				Deadline:  v.Deadline,
-				Message:   m,
-			})
-		}
 		asked.Go(func() {
-			found, err := read(ask, k)
+			found, err := read(c.askerOf(ctx, v, o.ID), k)
 			found.Owner = o.ID
 			found.Err = err
 			copies[i] = found
@@ -63,6 +55,20 @@ func (c *Coordinator) inspect(
 	}
 	asked.Wait()
 	return copies, nil
+}
+
+// askerOf returns the askOwner for one owner of v.
+func (c *Coordinator) askerOf(ctx context.Context, v quorum.View, owner ring.MemberID) askOwner {
+	return func(m replica.Message) (replica.Message, error) {
+		return c.exchange(ctx, replica.Envelope{
+			From:      c.self,
+			To:        owner,
+			Epoch:     v.Epoch,
+			Partition: v.Partition,
+			Deadline:  v.Deadline,
+			Message:   m,
+		})
+	}
 }
 
 // exchange sends env, and waits for the answer until env's deadline.

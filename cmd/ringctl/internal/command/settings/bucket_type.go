@@ -273,7 +273,10 @@ of its buckets. Other quotas stay. "ringctl top" shows how much of each is used.
 
 --feed switches the change feed on. A feed that is on already keeps its retention,
 unless --feed-retention is given. --feed=false switches the feed off. That ends the
-positions of all its readers, even if it is switched on again.`,
+positions of all its readers, even if it is switched on again.
+
+--last-write-wins=false reads all keys of the type, which may need a longer --timeout. It is
+refused while a key has hidden siblings: "ringctl purge --wait" erases them.`,
 		Example: `  ringctl bucket-type update orders --r all
   ringctl bucket-type update readings --last-write-wins=false --sloppy --ttl 30m
   ringctl bucket-type update people --index age --remove-index city
