@@ -163,6 +163,11 @@ func TestABacklogOfTimersLeavesTheRequestRateToOthers(t *testing.T) {
 	}
 	close(isLimited)
 	patiently.Until(t, "timers have used more than the burst", func() bool { return runs.Load() > timers+rate })
+	patiently.Until(t, "the rate slows the timers down", func() bool {
+		before, began := runs.Load(), time.Now()
+		patiently.Until(t, "further timers fire", func() bool { return runs.Load() > before+rate/2 })
+		return time.Since(began) > time.Second
+	})
 
 	for i := range puts {
 		if _, err := c.BucketType("clocks").Bucket("other").Put(ctx, strconv.Itoa(i), nil, client.Deliver(client.AtMostOnce)); err != nil {

@@ -55,6 +55,7 @@ func (m *Member) newServices() *services.Router {
 		Coordinator:    m.coordinating.Load,
 		Enter:          m.enter,
 		ActiveCallsMax: m.admitter.JobLimit,
+		AwaitTurn:      m.admitter.Pacer().AwaitTurn,
 		Metrics:        m.metrics,
 		Tracer:         m.tracer,
 		Logger:         m.config.Logger,

@@ -75,8 +75,7 @@ func (c *call) fillTicket(on account.Range) {
 	if c.ticket.IsInternal {
 		exemptions := exempt.Of(c.ctx)
 		c.ticket.IsRateExempt = exemptions.Has(exempt.RequestRate)
-		c.ticket.IsTimer = exemptions.Has(exempt.SharedRate)
-		c.ticket.IsMessage = exemptions.Has(exempt.OfMessages)
+		c.ticket.IsBackground = exemptions.Has(exempt.SharedRate)
 	}
 	c.ticket.IsAttempt = c.isRedisAttempt()
 	if c.op.timeout != nil {

@@ -45,12 +45,10 @@ type Ticket struct {
 	Lease string
 	// PaysLater marks a read that passes the rates for now. Its answer decides what it is charged.
 	PaysLater bool
-	// IsRateExempt marks a write of the member itself that counts toward its type's rate, but is not refused by it.
+	// IsRateExempt marks a request of the member itself that Pacer.AwaitTurn has already paid for.
 	IsRateExempt bool
-	// IsTimer marks the member's read or write of an entity's record for a timer.
-	IsTimer bool
-	// IsMessage marks a request that the member makes to deliver a message between entities.
-	IsMessage bool
+	// IsBackground marks a request of the handler of an entity's timer or message.
+	IsBackground bool
 	// IsAttempt marks a request that its front end repeats after a refusal. The front end counts only
 	// the refusal that it passes on to its client.
 	IsAttempt bool

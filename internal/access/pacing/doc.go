@@ -3,5 +3,6 @@
 // other tenants use a congested member. internal/access/admission/DESIGN.md has the reasons.
 //
 // The caller passes each request to [Pacer.Arrive]. A request that reads many keys gets its context
-// from [Pacer.WithScan], and reads each page inside [ReadPage].
+// from [Pacer.WithScan], and reads each page inside [ReadPage]. An entity's timer or message
+// begins after [Pacer.AwaitTurn].
 package pacing

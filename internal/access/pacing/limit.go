@@ -13,18 +13,15 @@ import (
 // limitSet holds the rate limits by name. Its maps are immutable.
 type limitSet struct {
 	users, bucketTypes map[string]*rateLimit
-	// timers and messages have further limits for each of bucketTypes. A backlog of entities' timers or
-	// messages keeps its balance at zero, so with a common one it would get all other requests refused.
-	timers, messages map[string]*rateLimit
+	// background has a second limit for each of bucketTypes, for entities' timers and messages. Their backlog
+	// keeps a balance at zero, so with a common one it would get all other requests refused.
+	background map[string]*rateLimit
 }
 
 // typesFor returns the limits of the bucket types that apply to t.
 func (s *limitSet) typesFor(t admission.Ticket) map[string]*rateLimit {
-	switch {
-	case t.IsTimer:
-		return s.timers
-	case t.IsMessage:
-		return s.messages
+	if t.IsBackground {
+		return s.background
 	}
 	return s.bucketTypes
 }
@@ -35,8 +32,7 @@ func (p *Pacer) SetRates(users, bucketTypes map[string]int) {
 	p.limits.Store(&limitSet{
 		users:       updateLimits(old.users, users),
 		bucketTypes: updateLimits(old.bucketTypes, bucketTypes),
-		timers:      updateLimits(old.timers, bucketTypes),
-		messages:    updateLimits(old.messages, bucketTypes),
+		background:  updateLimits(old.background, bucketTypes),
 	})
 }
 
@@ -71,6 +67,8 @@ type rateLimit struct {
 	// nextStream lets only one page of a Stream into that queue. Other scans wait for a limited time,
 	// so behind many streams they would never begin.
 	nextStream chan struct{}
+	// nextOfSource has such a semaphore for each source of Pacer.AwaitTurn, so that the sources alternate.
+	nextOfSource sync.Map
 
 	mu struct {
 		sync.Mutex

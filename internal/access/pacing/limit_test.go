@@ -67,65 +67,28 @@ func TestARefusedRequestUsesNoRate(t *testing.T) {
 	})
 }
 
-func TestAnExemptWriteCountsTowardTheRate(t *testing.T) {
+func TestBackgroundWorkHasABalanceOfItsOwn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(2, Discard)
 		p.SetRates(nil, map[string]int{"slow": 10})
 		for range 15 {
-			if err := p.Arrive(admission.Ticket{BucketType: "slow", IsRateExempt: true}); err != nil {
+			if err := p.AwaitTurn(t.Context(), "slow", "s"); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if refusal := p.Arrive(admission.Ticket{BucketType: "slow"}); refusal == nil || refusal.RetryAfter < 600*time.Millisecond {
-			t.Errorf("the next request gets %v, want a wait of 600 ms for the debt and itself", refusal)
-		}
-	})
-}
-
-func TestTimersHaveABalanceOfTheirOwn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := New(2, Discard)
-		p.SetRates(nil, map[string]int{"slow": 10})
-		passing := func(ticket admission.Ticket) (n int) {
-			for range 15 {
-				if p.Arrive(ticket) == nil {
-					n++
-				}
-			}
-			return n
-		}
-		read := admission.Ticket{BucketType: "slow", IsTimer: true}
-		write := admission.Ticket{BucketType: "slow", IsTimer: true, IsRateExempt: true}
-		reads := passing(read)
-		writes := passing(write)
-		if others := passing(admission.Ticket{BucketType: "slow"}); reads != 10 || writes != 15 || others != 10 {
-			t.Errorf("%d reads and %d writes of timers have passed, and then %d other requests", reads, writes, others)
-		}
-		time.Sleep(time.Second)
-		if n := passing(read); n != 0 {
-			t.Errorf("%d reads have passed before the debt of the writes was paid", n)
-		}
-	})
-}
-
-func TestMessagesHaveABalanceOfTheirOwn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := New(2, Discard)
-		p.SetRates(nil, map[string]int{"slow": 10})
-		for _, ticket := range []admission.Ticket{{IsMessage: true}, {IsTimer: true}, {}} {
-			ticket.BucketType = "slow"
+		for _, c := range []struct {
+			ticket admission.Ticket
+			want   int
+		}{{admission.Ticket{IsRateExempt: true}, 15}, {admission.Ticket{IsBackground: true}, 10}, {admission.Ticket{}, 10}} {
+			c.ticket.BucketType = "slow"
 			passed := 0
 			for range 15 {
-				if p.Arrive(ticket) == nil {
+				if p.Arrive(c.ticket) == nil {
 					passed++
 				}
 			}
-			if passed != 10 {
-				t.Errorf("%d requests have passed with %+v", passed, ticket)
-			}
-			ticket.IsRateExempt = true
-			if err := p.Arrive(ticket); err != nil {
-				t.Errorf("an exempt write is refused: %v", err)
+			if passed != c.want {
+				t.Errorf("%d requests have passed with %+v, want %d", passed, c.ticket, c.want)
 			}
 		}
 	})

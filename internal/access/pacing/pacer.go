@@ -63,15 +63,8 @@ func (p *Pacer) Arrive(t admission.Ticket) *replica.Error {
 	}
 	limits := p.limits.Load()
 	user, bucketType := limits.users[t.User], limits.typesFor(t)[t.BucketType]
-	if user == nil && bucketType == nil && len(t.OtherTypes) == 0 || t.PaysLater {
+	if user == nil && bucketType == nil && len(t.OtherTypes) == 0 || t.PaysLater || t.IsRateExempt {
 		return nil
-	}
-	if t.IsRateExempt {
-		bucketType.charge(1)
-		return nil
-	}
-	if t.IsTimer {
-		return p.takeForTimer(t, bucketType)
 	}
 	if t.Lease != "" && p.AllowLease(t) {
 		p.ChargeLease(t)
@@ -80,15 +73,28 @@ func (p *Pacer) Arrive(t admission.Ticket) *replica.Error {
 	return p.takeAll(t)
 }
 
-// takeForTimer charges t to the balance of its type's timers. A refusal is lasting, so that the local
-// client does not retry it: the entity's calls and messages would have to wait meanwhile.
-func (p *Pacer) takeForTimer(t admission.Ticket, timers *rateLimit) *replica.Error {
-	if timers.take(1) {
+// turnCost is what a turn of background work counts as: about the requests of a timer or a message.
+const turnCost = 3
+
+// AwaitTurn waits until the rate of a bucket type allows a piece of background work, whose own requests
+// are then exempt. The sources of such work take turns, whatever their backlogs. There must be only few
+// of them. AwaitTurn returns a refusal if ctx ends first.
+func (p *Pacer) AwaitTurn(ctx context.Context, bucketType, source string) *replica.Error {
+	l := p.limits.Load().background[bucketType]
+	if l == nil {
 		return nil
 	}
-	refusal := p.refuse(t, admission.RefusedRate, timers.retryAfter(1))
-	refusal.Lasting = true
-	return refusal
+	stored, _ := l.nextOfSource.LoadOrStore(source, make(chan struct{}, 1))
+	next := stored.(chan struct{})
+	select {
+	case next <- struct{}{}:
+		defer func() { <-next }()
+		if _, ok := l.awaitPage(ctx, Resumable, 1+turnCost); ok { // the first unit of a page is free
+			return nil
+		}
+	case <-ctx.Done():
+	}
+	return p.refuse(admission.Ticket{BucketType: bucketType}, admission.RefusedRate, 0)
 }
 
 // HasRate reports whether the user or the bucket type of t has a rate limit.

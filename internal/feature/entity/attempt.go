@@ -56,7 +56,7 @@ func (e *entity) beginAttempt(ctx context.Context, timer string) error {
 	next.Attempts = make(map[string]mailbox.Attempt)
 	maps.Copy(next.Attempts, e.record.Attempts)
 	next.Attempts[timer] = h.nextAttempt(last)
-	err := e.storeInWakeUp(ctx, next)
+	err := e.store(ctx, next)
 	if err != nil && replica.KindOf(err) == replica.KindInvalid {
 		return nil // the record has no room for the attempt, and this timer may be what shrinks it
 	}

@@ -104,11 +104,8 @@ func (e *entity) runWithStoredID(
 ) (replica.CallAnswer, error) {
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	watched := idreuse.Watch(ctx, client.RequestID{})
-	exemptions := exempt.RequestRate
-	if method == timerMethod {
-		exemptions |= exempt.SharedRate
-	}
+	// The turn of the timer or message has not paid for the handler's own requests.
+	watched := idreuse.Watch(exempt.Only(ctx, exempt.SharedRate), client.RequestID{})
 	var mu sync.Mutex // the handler may ask in several goroutines
 	var id client.RequestID
 	e.storedID = func() client.RequestID {
@@ -117,7 +114,7 @@ func (e *entity) runWithStoredID(
 		if id != (client.RequestID{}) {
 			return id
 		}
-		stored, err := e.ensureID(exempt.From(ctx, exemptions), name, idsOf)
+		stored, err := e.ensureID(ctx, name, idsOf)
 		if err != nil {
 			abort(unstoredIDError{err})
 			runtime.Goexit()

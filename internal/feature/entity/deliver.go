@@ -133,6 +133,10 @@ func (d *deliverer) attempt(ctx context.Context, v *delivery) <-chan struct{} {
 			d.r.limiter.yieldToMessages()
 		}
 		d.report(v, answer)
+		if _, isLimited := asRateRefusal(err); isLimited {
+			d.retryLater(v) // no turn has paid for storing this outcome
+			return ended
+		}
 		v.unstored = &answer
 	}
 	isRemoved := false

@@ -54,8 +54,8 @@ func (r *serviceRunner) runCall(
 	if ctx.Err() != nil {
 		return replica.CallAnswer{}, errNotBegun
 	}
-	if t.Target == replica.TargetMessages {
-		ctx = exempt.From(ctx, exempt.OfMessages)
+	if t.isBackground() {
+		ctx = exempt.From(ctx, exempt.RequestRate) // see serviceRunner.awaitTurn
 	}
 	ctx, end := r.host.tracer.BeginCall(ctx, t.traceparent, r.def.Name, t.Method)
 	var answer replica.CallAnswer

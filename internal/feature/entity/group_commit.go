@@ -188,9 +188,9 @@ func (w *groupCommit) confirm() error {
 	}
 	ctx, cancel := e.runner.contextUntil(deadline)
 	defer cancel()
-	hasClientCall := slices.ContainsFunc(w.calls, func(c completedCall) bool { return c.Target != replica.TargetMessages })
+	hasClientCall := slices.ContainsFunc(w.calls, func(c completedCall) bool { return !c.isBackground() })
 	if !hasClientCall {
-		ctx = exempt.From(ctx, exempt.OfMessages)
+		ctx = exempt.From(ctx, exempt.RequestRate)
 	}
 	e.storing.Lock()
 	defer e.storing.Unlock()

@@ -39,6 +39,8 @@ type Config struct {
 	SharesRequestID func(time.Time) bool
 	// ActiveCallsMax returns how many entities of a service may use the store at once. If it is nil, all may.
 	ActiveCallsMax func() int
+	// AwaitTurn is pacing.Pacer.AwaitTurn. If it is nil, timers and messages wait for no rate.
+	AwaitTurn func(ctx context.Context, bucketType, source string) *replica.Error
 	// Quotas may be nil.
 	Quotas Quotas
 	// Random returns a random number, and is safe for concurrent use. If it is nil, math/rand/v2 is used.
@@ -77,6 +79,7 @@ type Host struct {
 	sharesRequestID func(time.Time) bool
 	random          func() uint64
 	activeCallsMax  func() int
+	awaitTurn       func(ctx context.Context, bucketType, source string) *replica.Error
 	runners         map[string]*serviceRunner
 	outboxes        outboxReads
 	// id is random, and so differs after a restart. started is the time of NewHost.
@@ -107,6 +110,7 @@ func NewHost(c Config) *Host {
 		sharesRequestID: c.SharesRequestID,
 		random:          c.Random,
 		activeCallsMax:  c.ActiveCallsMax,
+		awaitTurn:       c.AwaitTurn,
 		id:              rand.Uint64(),
 		started:         clock.Now(),
 		runners:         make(map[string]*serviceRunner),

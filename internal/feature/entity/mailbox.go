@@ -59,7 +59,7 @@ func (e *entity) wakeMailbox(ctx context.Context, w wakeUpEntry) (err error) {
 	if w == e.record.Wake {
 		err = e.storeWoken(next)
 	} else if needsMailboxWrite(e.record, next) {
-		err = e.storeInWakeUp(ctx, next)
+		err = e.store(ctx, next)
 	}
 	if err != nil && replica.KindOf(err) == replica.KindInvalid {
 		// The record has no room for the retries, and only deliveries can shrink it.

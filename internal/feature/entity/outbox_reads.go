@@ -99,7 +99,7 @@ func (h *Host) getOutbox(s mailbox.Sender) (mailbox.Outbox, error) {
 	if h.router.IsMirror(s.BucketType) {
 		return nil, errMirror // a mirror may be behind
 	}
-	ctx, cancel := context.WithTimeout(exempt.From(h.ctx, exempt.OfMessages), replica.DefaultTimeout)
+	ctx, cancel := context.WithTimeout(exempt.From(h.ctx, exempt.RequestRate), replica.DefaultTimeout)
 	defer cancel()
 	found, err := h.client.BucketType(s.BucketType).Bucket(s.From.Service).Get(ctx, s.From.Key)
 	if found.Context == nil && err != nil {

@@ -168,6 +168,9 @@ func (r *serviceRunner) call(
 	t.repeatsRead = repeatsRead(t.Call)
 	t.Resent = t.Resent && t.Target == replica.TargetEntity && !t.AtMostOnce
 	t.IsFirst = t.IsFirst && t.Once && !t.Resent
+	if err := r.awaitTurn(ctx, p, t); err != nil {
+		return answer, err
+	}
 	awaited := t
 	if call.Target == replica.TargetPartition {
 		err = r.beginInPartition(t)
@@ -445,8 +448,7 @@ func (r *serviceRunner) awaitRoom(t *queuedCall) error {
 		r.limiter.enter()
 		return nil
 	}
-	isStored := t.Target == replica.TargetTimers || t.Target == replica.TargetMessages
-	return r.limiter.begin(r.host.ctx, isStored, time.Until(t.deadline)/2)
+	return r.limiter.begin(r.host.ctx, t.isBackground(), time.Until(t.deadline)/2)
 }
 
 // finishFirst finishes the first call in the queue, which has shared no write.

@@ -22,6 +22,10 @@ func (t *queuedCall) isWakeUp() bool {
 	return t.Target == replica.TargetTimers && t.Method == timerMethod
 }
 
+func (t *queuedCall) repeatsWakeUp(other *queuedCall) bool {
+	return other.isWakeUp() && bytes.Equal(other.Body, t.Body)
+}
+
 // wakeUpQuota bounds one kind of wake-ups that wait or run at a member. It is guarded by
 // serviceRunner.mu.
 type wakeUpQuota struct{ used, limit int }
@@ -34,10 +38,7 @@ type wakeUpQuota struct{ used, limit int }
 func (r *serviceRunner) admitWakeUpLocked(e *entity, t *queuedCall) (original *queuedCall, _ error) {
 	t.quota = &r.mu.wakeUps
 	if e != nil {
-		i := slices.IndexFunc(e.queue, func(other *queuedCall) bool {
-			return other.isWakeUp() && bytes.Equal(other.Body, t.Body)
-		})
-		if i >= 0 {
+		if i := slices.IndexFunc(e.queue, t.repeatsWakeUp); i >= 0 {
 			return e.queue[i], nil
 		}
 		if e.hasSlowTimer.Load() {

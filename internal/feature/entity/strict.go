@@ -49,7 +49,7 @@ func (e *entity) executeStrict(ctx context.Context, t *queuedCall) (replica.Call
 // that. Otherwise tryStrict verifies it with a read.
 func (e *entity) tryStrict(ctx context.Context, t *queuedCall) (none replica.CallAnswer, err error) {
 	if t.Target == replica.TargetTimers {
-		if err := e.loadForWakeUp(ctx); err != nil {
+		if _, err := e.load(ctx); err != nil {
 			return none, err
 		}
 		return none, e.wakeUp(ctx, t)

@@ -271,8 +271,7 @@ func (t *timerScheduler) fire(ctx context.Context, due dueWakeUp) {
 	}
 }
 
-// awaitRate pauses if a request_rate has refused a wake-up with err, and then reports true. A wake-up waits
-// here, and not in its entity's queue, where it would hold up calls and messages.
+// awaitRate pauses if a request_rate has refused a wake-up with err, and then reports true.
 func (t *timerScheduler) awaitRate(ctx context.Context, err error) bool {
 	refusal, ok := asRateRefusal(err)
 	if !ok {

@@ -112,22 +112,6 @@ func (e *entity) ensureIndexed(ctx context.Context) error {
 	return errorOf(err, "the entity's timer can't be stored", false)
 }
 
-// loadForWakeUp is like load, but leaves the request_rate of ordinary requests alone. If the rate of timers
-// is used up, it fails at once, and the scheduler repeats the wake-up.
-func (e *entity) loadForWakeUp(ctx context.Context) error {
-	_, err := e.load(exempt.From(ctx, exempt.SharedRate))
-	if refusal, ok := asRateRefusal(err); ok {
-		refusal.Lasting = false // only the local client must not retry
-	}
-	return err
-}
-
-// asRateRefusal returns err if it says that a request_rate is used up.
-func asRateRefusal(err error) (*replica.Error, bool) {
-	e, ok := errors.AsType[*replica.Error](err)
-	return e, ok && e.Kind == replica.KindOverloaded && e.Field == "request_rate"
-}
-
 // wakeUp handles the internal call that fires an entity's timers. The caller must have just
 // reloaded the entity's record.
 func (e *entity) wakeUp(ctx context.Context, t *queuedCall) error {
@@ -205,7 +189,7 @@ func (e *entity) dismiss(ctx context.Context, w wakeUpEntry) (err error) {
 			err = e.ensureIndexed(ctx)
 		}
 		if err == nil {
-			err = e.storeInWakeUp(ctx, e.record) // makes any conditional write that is still in flight fail
+			err = e.store(ctx, e.record) // makes any conditional write that is still in flight fail
 		}
 	case w.Nonce != recheckNonce:
 		// The entity has no state. Don't write an empty record, because a restore may be about to bring the
@@ -231,13 +215,7 @@ func (e *entity) storeWoken(next entityRecord) error {
 	ctx, cancel := context.WithTimeout(e.runner.host.ctx, e.runner.writeWithin())
 	defer cancel()
 	next.Wake = wakeUpEntry{}
-	return e.storeInWakeUp(ctx, next)
-}
-
-// storeInWakeUp is like store, but the type's request_rate can't refuse the write. The rate has already
-// admitted the wake-up's read. If it refused the writes, a backlog would spend it all on reads.
-func (e *entity) storeInWakeUp(ctx context.Context, next entityRecord) error {
-	return e.store(exempt.From(ctx, exempt.RequestRate|exempt.SharedRate), next)
+	return e.store(exempt.From(ctx, exempt.RequestRate), next)
 }
 
 // firstDue returns the timer that has been due for the longest time.

@@ -11,7 +11,7 @@ import (
 )
 
 // ofTimer has the exemptions of a wake-up's writes.
-const ofTimer = exempt.RequestRate | exempt.SharedRate
+const ofTimer = exempt.RequestRate
 
 // hasExemptions checks the exemptions of each write of an entity's record so far.
 func (w *world) hasExemptions(key string, want ...exempt.Limits) {
@@ -53,7 +53,7 @@ func TestMessagesHaveABalanceOfTheirOwn(t *testing.T) {
 		w.locked(func() {
 			shared := make(map[string]int)
 			for _, o := range w.ops {
-				if o.place == at(o.key) && !o.exemptions.Has(exempt.SharedRate|exempt.OfMessages) {
+				if o.place == at(o.key) && !o.exemptions.Has(exempt.RequestRate) {
 					shared[o.key]++
 				}
 			}

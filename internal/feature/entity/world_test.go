@@ -18,6 +18,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/access/pacing"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/monitor/alarm"
@@ -51,6 +52,9 @@ type world struct {
 	// activeCallsMax, if not 0, is the result of Config.ActiveCallsMax.
 	activeCallsMax atomic.Int32
 
+	// pacer has the rates of all members.
+	pacer *pacing.Pacer
+
 	// losesDeliveries makes deliveries of messages end as if their member had died.
 	losesDeliveries atomic.Bool
 }
@@ -67,7 +71,7 @@ type testMember struct {
 func inWorld(t *testing.T, test func(*world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, store: &store{
+		w := &world{t: t, pacer: pacing.New(2, pacing.Discard), store: &store{
 			types: make(map[string]*ringdv1.BucketType), values: make(map[place]strictValue), sets: make(map[place]map[string]int64),
 		}}
 		w.services = []*Definition{w.strictService("s")}
@@ -108,6 +112,7 @@ func (w *world) start(i int) {
 	m.Host = NewHost(Config{
 		Services: w.services, Client: w.connect(i), Router: (*router)(m), Logger: log, Metrics: m.metrics, Tracer: tracer, Random: w.random,
 		ActiveCallsMax: func() int { return cmp.Or(int(w.activeCallsMax.Load()), unlimited()) },
+		AwaitTurn:      w.pacer.AwaitTurn,
 		Time: func() clock.Span {
 			doubt := time.Duration(w.doubt[i].Load())
 			return clock.Span{Earliest: time.Now().Add(-doubt), Latest: time.Now().Add(doubt)}

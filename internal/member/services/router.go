@@ -37,10 +37,12 @@ type Config struct {
 	Enter func() (_ *coordinator.Coordinator, leave func(), _ error)
 	// ActiveCallsMax is entity.Config.ActiveCallsMax.
 	ActiveCallsMax func() int
-	Quotas         entity.Quotas
-	Metrics        *metrics.Set
-	Tracer         *tracing.Tracer
-	Logger         *slog.Logger
+	// AwaitTurn is entity.Config.AwaitTurn.
+	AwaitTurn func(ctx context.Context, bucketType, source string) *replica.Error
+	Quotas    entity.Quotas
+	Metrics   *metrics.Set
+	Tracer    *tracing.Tracer
+	Logger    *slog.Logger
 }
 
 // Router routes each service call to the member that runs it. Even a member that runs no service
@@ -119,6 +121,7 @@ func (r *Router) Start(c *client.Client, now *coordinator.TimeOfDay) {
 		KeyedWindow:     r.keyedWindow,
 		SharesRequestID: r.sharesRequestID,
 		ActiveCallsMax:  r.config.ActiveCallsMax,
+		AwaitTurn:       r.config.AwaitTurn,
 	}))
 }
 

@@ -307,7 +307,7 @@ var servingRows = []row{
 			"internal/base/clock", "internal/base/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing", "internal/feature/topic",
 		},
 		outside: []string{xxhash, xsync},
-		tests:   []string{"internal/monitor/alarm", grpc, protobuf},
+		tests:   []string{"internal/access/pacing", "internal/monitor/alarm", grpc, protobuf},
 	},
 	{
 		folder: "internal/member/kube",
