@@ -25,7 +25,14 @@ func (s *State) Prepare(c Command) (Command, error) {
 		}
 		c.HasCompoundIndex = c.HasCompoundIndex || t.Indexes.HasCompound()
 	}
-	c.EndsGrants = s.Has(capabilityRevocations) && (c.EndsGrants || s.wouldEndGrants(c))
+	stale := s.grantsEndedBy(c)
+	// A deletion may leave its grants behind, because they open nothing until the name is used again.
+	if old := s.membersWhere(capabilityRevocations, false); old != "" && len(stale) > 0 && c.DeleteBucketType == nil {
+		return c, replica.Errorf(replica.KindPrecondition,
+			`grants on the deleted bucket type %q would open the new one: revoke them ("ringctl user list" and "ringctl role list" show them), or first upgrade %s`,
+			slices.Min(stale), old)
+	}
+	c.EndsGrants = s.Has(capabilityRevocations) && (c.EndsGrants || len(stale) > 0)
 	return c, nil
 }
 
@@ -48,13 +55,17 @@ func (s *State) typesDefinedBy(c Command) []replica.BucketType {
 	})
 }
 
-// wouldEndGrants reports whether Command.EndsGrants would change the outcome of c.
-func (s *State) wouldEndGrants(c Command) bool {
+// grantsEndedBy returns the names of the bucket types whose grants c would end with Command.EndsGrants.
+func (s *State) grantsEndedBy(c Command) []string {
 	changesTypes := c.DeleteBucketType != nil || c.CreateBucketType != nil || c.UpdateBucketType != nil ||
 		c.ShareType != nil || c.SetLink != nil
 	if !changesTypes || s.Accounts == nil {
-		return false
+		return nil
 	}
+	c.EndsGrants = false // The leader may get it set, and Apply would then remove the grants, or fail.
 	next, err := s.Apply(c)
-	return err == nil && len(next.typesWithStaleGrants(s)) > 0
+	if err != nil {
+		return nil
+	}
+	return next.typesWithStaleGrants(s)
 }

@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,6 +69,11 @@ func TestRelease08StopsAtACommandOrReachesTheSameState(t *testing.T) {
 		shared.Sharing = replica.Sharing{ID: 7, Seed: old.Ring.Seed()}
 		return Command{ShareType: &ShareType{Type: shared}}
 	}
+	link := func(name string, indexes replica.Indexes) Command {
+		c := linkCommand(func(l *Link) { l.Types = map[string]LinkedType{name: l.Types["t"]} })
+		c.SetLink.Share[0] = share(name, indexes).ShareType.Type
+		return c
+	}
 	for name, row := range map[string]struct {
 		command Command
 		stops   bool
@@ -81,8 +87,13 @@ func TestRelease08StopsAtACommandOrReachesTheSameState(t *testing.T) {
 		"create a compound index":      {Command{CreateBucketType: typeWith("new", compound, replica.Feed{})}, true},
 		"add a compound index":         {Command{UpdateBucketType: typeWith("plain", compound, replica.Feed{})}, true},
 		"share a compound index":       {share("new", compound), true},
+		"reuse it for a linked type":   {link("deleted", ""), true},
+		"link a compound index":        {link("new", compound), true},
 	} {
 		prepared := mustPrepare(t, upgraded, row.command)
+		if prepared.HasCompoundIndex != strings.Contains(name, "compound") {
+			t.Errorf("%s: HasCompoundIndex is %v", name, prepared.HasCompoundIndex)
+		}
 		got := mustApply(t, upgraded, prepared)
 		if hasNewField := !bytes.Equal(mustEncode(t, prepared), mustEncode(t, row.command)); hasNewField != row.stops {
 			t.Errorf("%s: the log gets %s", name, mustEncode(t, prepared))
@@ -93,6 +104,21 @@ func TestRelease08StopsAtACommandOrReachesTheSameState(t *testing.T) {
 		if c, err := old.Prepare(prepared); err == nil && !bytes.Equal(mustEncode(t, c), mustEncode(t, row.command)) {
 			t.Errorf("%s: a running member of release 0.8 gets %s", name, mustEncode(t, c))
 		}
+	}
+
+	// Before the upgrade is over, a name with grants can't be used again until they are revoked.
+	mustPrepare(t, old, Command{DeleteBucketType: &DeleteBucketType{Name: "granted"}})
+	revoked := old
+	for _, name := range []string{"deleted", FeedGroupsType} {
+		grant := &account.Grants{Role: "r", Grants: []account.Grant{{Action: account.Read, Range: account.Range{Type: name}}}}
+		revoked = mustApply(t, revoked, Command{ChangeAccounts: &account.Change{Revoke: grant}})
+	}
+	create := Command{CreateBucketType: bucketType("deleted", 3)}
+	for _, c := range []Command{create, mustPrepare(t, upgraded, create), share("deleted", ""), link("deleted", "")} {
+		if _, err := old.Prepare(c); replica.KindOf(err) != replica.KindPrecondition {
+			t.Errorf("the old grants would open the type of %s: %v", mustEncode(t, c), err)
+		}
+		mustApply(t, revoked, mustPrepare(t, revoked, c))
 	}
 
 	// A member of release 0.8 may propose these before the log has its start.
