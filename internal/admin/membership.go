@@ -199,8 +199,13 @@ func (s *Admin) RemoveMember(
 		return nil, err
 	}
 	m, err := memberOf(clusterState, r.Member)
+	if err != nil {
+		return nil, grpcfront.StatusOf(err)
+	}
+	// A refused removal has to stay out of the log, where release 0.8 could not read its revocation.
+	c, err := dryRun(clusterState, state.Command{RemoveMember: &state.RemoveMember{ID: m.ID, IsOrdered: true}})
 	if err == nil {
-		err = s.backend.Apply(ctx, state.Command{RemoveMember: &state.RemoveMember{ID: m.ID, IsOrdered: true}})
+		err = s.backend.Apply(ctx, c)
 	}
 	if err != nil {
 		return nil, grpcfront.StatusOf(err)

@@ -31,6 +31,8 @@ type plannedMember struct {
 	behind map[ring.MemberID]time.Duration
 	// rival, if set, is applied just before the command of the next Change.
 	rival *state.Command
+	// logged counts the commands that would be in the raft log, also if they were refused.
+	logged int
 
 	self       Self
 	roles      map[ring.MemberID]string
@@ -78,6 +80,7 @@ func (a *plannedMember) apply(t *testing.T, c state.Command) {
 func (a *plannedMember) State() *state.State { return a.state }
 
 func (a *plannedMember) Apply(_ context.Context, c state.Command) error {
+	a.logged++
 	next, err := a.state.Apply(c)
 	a.state = next
 	return err
@@ -302,6 +305,16 @@ func TestRemoveThroughTheAPI(t *testing.T) {
 	}
 	if _, err := s.RemoveMember(ctx, &ringdv1.RemoveMemberRequest{Member: "b"}); status.Code(err) != codes.FailedPrecondition {
 		t.Errorf("removing one with slots: %v", err)
+	}
+}
+
+// With TLS, the command would carry a revocation, at which a downgraded member exits.
+func TestRefusedRemovalStaysOutOfTheLog(t *testing.T) {
+	a := newAgreed(t)
+	before := a.logged
+	_, err := NewAdmin(a).RemoveMember(t.Context(), &ringdv1.RemoveMemberRequest{Member: "b"})
+	if status.Code(err) != codes.FailedPrecondition || a.logged != before {
+		t.Errorf("the log got %d commands: %v", a.logged-before, err)
 	}
 }
 
