@@ -57,6 +57,7 @@ func TestExpiredValueWithTwoListsRefusesNoQuery(t *testing.T) {
 	b.equal("entries before the expiry", len(b.do(scan).(replica.MemberPage).Entries), 0)
 	scan.ExpiredBy = expiry
 	b.equal("the page afterwards", summaryOf(b.do(scan)), "1 []")
+	b.equal("a range of one partition", len(b.do(scan.Range).(replica.PartsAnswer).Names), 1)
 }
 
 // With -v, the test prints how many entries and records a page of 20 reads.
