@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -134,10 +135,37 @@ Its certificates are revoked, so a later user of that name needs a new one.`,
 		Example: `  ringctl user remove alice`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return changeAccounts(ctl, cmd, ringdv1.AccountsClient.RemoveUser,
-				&ringdv1.RemoveUserRequest{Name: args[0]}, "removed user "+args[0])
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
+				return removeUser(ctx, ctl, c, args[0])
+			})
 		},
 	}
+}
+
+func removeUser(ctx context.Context, ctl *cli.Session, c *client.Client, name string) error {
+	upgrade, err := cli.AskUpgrade(ctx, c)
+	if err != nil {
+		return err
+	}
+	var r *ringdv1.RemoveUserResponse
+	err = upgrade.PreferUpgraded(c, func(conn grpc.ClientConnInterface) (err error) {
+		r, err = ringdv1.NewAccountsClient(conn).RemoveUser(ctx, &ringdv1.RemoveUserRequest{Name: name})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	// Only a member of 0.8 succeeds during the upgrade. A refusal would leave a stolen key its access.
+	if why := upgrade.WhyNoRevocation(); why != "" {
+		return exit.New(exit.Precondition,
+			`don't use the name now; after the upgrade, create the user with --no-password and remove it again`,
+			"user %s is removed, but its certificates would open a later user of that name, because %s", printing.Name(name), why)
+	}
+	if ctl.JSON() {
+		return printing.Proto(ctl.Out, r)
+	}
+	_, err = fmt.Fprintln(ctl.Out, "removed user", name)
+	return err
 }
 
 func userListCommand(ctl *cli.Session) *cobra.Command {

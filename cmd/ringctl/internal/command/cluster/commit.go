@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -84,6 +85,13 @@ func runCommit(ctx context.Context, ctl *cli.Session, c *client.Client, o commit
 			return exit.New(exit.Failed, "", "the plan was not committed: confirmation was declined")
 		}
 	}
+	var upgrade cli.Upgrade
+	departing := departingMembers(p.GetStaged())
+	if len(departing) > 0 {
+		if upgrade, err = cli.AskUpgrade(ctx, c); err != nil {
+			return err
+		}
+	}
 	r, err := c.Admin().Commit(ctx, &ringdv1.CommitRequest{
 		Epoch:          p.GetEpoch(),
 		Revision:       &p.Revision,
@@ -92,7 +100,21 @@ func runCommit(ctx context.Context, ctl *cli.Session, c *client.Client, o commit
 	if err != nil {
 		return err
 	}
-	return afterCommit(ctx, ctl, c, o, r)
+	unrevoked := checkRevoked(upgrade, departing)
+	if unrevoked != nil && o.wait {
+		fmt.Fprintln(ctl.Err, "warning:", unrevoked) // The wait may fail, or be interrupted.
+	}
+	return cmp.Or(afterCommit(ctx, ctl, c, o, r), unrevoked)
+}
+
+// departingMembers returns the printable names of the members that changes take out of the cluster.
+func departingMembers(changes []*ringdv1.MemberChange) (names []string) {
+	for _, change := range changes {
+		if change.GetAction() == leaves || change.GetAction() == removes {
+			names = append(names, printing.Name(change.GetMember()))
+		}
+	}
+	return names
 }
 
 // afterCommit prints the result of a commit and, with --wait, waits for rebalancing to finish. JSON

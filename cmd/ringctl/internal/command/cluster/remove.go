@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -75,13 +77,30 @@ func removeNow(ctx context.Context, ctl *cli.Session, c *client.Client, m *ringd
 				printing.Name(m.GetName()), n)
 		}
 	}
+	upgrade, err := cli.AskUpgrade(ctx, c)
+	if err != nil {
+		return err
+	}
 	r, err := c.Admin().RemoveMember(ctx, &ringdv1.RemoveMemberRequest{Member: m.GetId()})
 	if err != nil {
 		return err
 	}
 	if ctl.JSON() {
-		return printing.Proto(ctl.Out, r)
+		err = printing.Proto(ctl.Out, r)
+	} else {
+		_, err = fmt.Fprintf(ctl.Out, "Removed %s, which owned no slots.\n", printing.Name(m.GetName()))
 	}
-	_, err = fmt.Fprintf(ctl.Out, "Removed %s, which owned no slots.\n", printing.Name(m.GetName()))
-	return err
+	return cmp.Or(err, checkRevoked(upgrade, []string{printing.Name(m.GetName())}))
+}
+
+// checkRevoked returns an error if the removal of the named members has left their certificates valid.
+// upgrade dates from before the removal. A refusal instead would block the repair of a cluster.
+func checkRevoked(upgrade cli.Upgrade, names []string) error {
+	why := upgrade.WhyNoRevocation()
+	if why == "" || len(names) == 0 {
+		return nil
+	}
+	return exit.New(exit.Precondition,
+		"unless all copies of the keys are destroyed, replace the CA: see docs/certificates.md#replacing-the-ca",
+		"the removal is committed, but the certificates of %s stay valid, because %s", strings.Join(names, ", "), why)
 }

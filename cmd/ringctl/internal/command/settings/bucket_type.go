@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -196,8 +197,17 @@ keys for twice that time.`,
 			if disable {
 				t.DisableWins = &disable
 			}
-			return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-				r, err := admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t})
+			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
+				upgrade, err := cli.AskUpgrade(ctx, c)
+				if err != nil {
+					return err
+				}
+				var r *ringdv1.CreateBucketTypeResponse
+				// A member of 0.8 would let the grants on a deleted type open the new one.
+				err = upgrade.PreferUpgraded(c, func(conn grpc.ClientConnInterface) (err error) {
+					r, err = ringdv1.NewAdminClient(conn).CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t})
+					return err
+				})
 				created := r.GetBucketType()
 				if n := created.GetN(); created.GetStrict() && n < 3 {
 					fmt.Fprintf(ctl.Err,
