@@ -29,7 +29,8 @@ func (s *State) Prepare(c Command) (Command, error) {
 	// A deletion may leave its grants behind, because they open nothing until the name is used again.
 	if old := s.membersWhere(capabilityRevocations, false); old != "" && len(stale) > 0 && c.DeleteBucketType == nil {
 		return c, replica.Errorf(replica.KindPrecondition,
-			`grants on the deleted bucket type %q would open the new one: revoke them ("ringctl user list" and "ringctl role list" show them), or first upgrade %s`,
+			`grants on the deleted bucket type %q would open the new one: `+
+				`revoke them ("ringctl user list" and "ringctl role list" show them), or first upgrade %s`,
 			slices.Min(stale), old)
 	}
 	c.EndsGrants = s.Has(capabilityRevocations) && (c.EndsGrants || len(stale) > 0)

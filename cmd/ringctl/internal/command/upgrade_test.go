@@ -27,12 +27,7 @@ func (s *session) setWires(wires ...uint32) {
 func TestMemberThatKeepsItsCertificateIsReported(t *testing.T) {
 	s := start(t)
 	s.setWires(11, 12, 12)
-	s.fails(exit.Precondition, "finish the upgrade", "leave", "node2")
-	s.fails(exit.Precondition, "finish the upgrade", "replace", "node2", "node0")
-	if staged := s.cluster.Staged(); len(staged) != 0 {
-		t.Errorf("staged %v", staged)
-	}
-	s.ok("remove", "node2")
+	s.ok("leave", "node2")
 	for line, name := range map[string]string{"commit --yes": "node2", "remove node1": "node1"} {
 		code, _, errOut := s.run(words(line)...)
 		if code != exit.Precondition || !strings.Contains(errOut, "certificates of "+name+" stay valid") {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -139,11 +138,8 @@ func stageChanges(ctl *cli.Session, cmd *cobra.Command, changes ...*ringdv1.Memb
 }
 
 func stage(ctl *cli.Session, cmd *cobra.Command, request *ringdv1.StageChangeRequest) error {
-	return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
-		if err := checkMayLeave(ctx, c, request.GetChanges()); err != nil {
-			return err
-		}
-		r, err := c.Admin().StageChange(ctx, request)
+	return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
+		r, err := admin.StageChange(ctx, request)
 		if err != nil {
 			return err
 		}
@@ -154,19 +150,6 @@ func stage(ctl *cli.Session, cmd *cobra.Command, request *ringdv1.StageChangeReq
 		fmt.Fprintln(ctl.Out, `"ringctl plan" shows what that would do, "ringctl commit" does it.`)
 		return nil
 	})
-}
-
-// checkMayLeave returns an error if changes tell a member to leave, and its certificates would stay valid.
-func checkMayLeave(ctx context.Context, c *client.Client, changes []*ringdv1.MemberChange) error {
-	if !slices.ContainsFunc(changes, func(change *ringdv1.MemberChange) bool { return change.GetAction() == leaves }) {
-		return nil
-	}
-	upgrade, err := cli.AskUpgrade(ctx, c)
-	if why := upgrade.WhyNoRevocation(); why != "" {
-		return exit.New(exit.Precondition, "first finish the upgrade",
-			"nothing is staged: a member that leaves would keep a valid certificate, because %s", why)
-	}
-	return err
 }
 
 func printStaged(w io.Writer, staged []*ringdv1.MemberChange, replicas uint32) {
