@@ -58,9 +58,10 @@ func (mr *Runner) PreparePurge(ctx context.Context) (upTo time.Time, unreached [
 		}
 	}
 	// The first comparison may bring expired values. The second brings the deletions of the steps before it.
+	// The second sweep deletes the expired winners that their losers have kept from the first.
 	for _, step := range []func(context.Context) error{
 		mr.checkOwnsAllData, mr.deliverHints, awaitHints, compare,
-		ifPossible(mr.purgeRedis), ifPossible(sweep), ifPossible(sweepSiblings), compare,
+		ifPossible(mr.purgeRedis), ifPossible(sweep), ifPossible(sweepSiblings), ifPossible(sweep), compare,
 		mr.awaitClearedTypes, mr.eraseKeyLogs, mr.sweepIndexes,
 	} {
 		if err := step(ctx); err != nil {
@@ -229,19 +230,20 @@ func losersBy(o causal.Object, by time.Time) []causal.Sibling {
 	return o.Losers(winner)
 }
 
-// registerLosersBy is like losersBy for a part of a data type. It returns nil unless the part is a
-// register that has a value at the given time.
+// registerLosersBy is like losersBy for a part of a data type. It returns nil unless the part is a register.
 func registerLosersBy(kind crdt.Kind, name string, o causal.Object, by time.Time) []causal.Sibling {
 	values := o.WithoutTombstones() // a removal does not compete with the values of a register
 	if len(values.Siblings) < 2 {
 		return nil
 	}
 	_, name, _ = crdt.CutObject(name)
-	current := o.Current(by.UnixMilli()).WithoutTombstones()
-	if part, err := crdt.ParsePart(name); err != nil || part.Kind(kind) != crdt.Register || !current.Live() {
+	if part, err := crdt.ParsePart(name); err != nil || part.Kind(kind) != crdt.Register {
 		return nil
 	}
-	winner := current.Winner()
+	winner := values.Winner() // even an expired one hides the older values
+	if current := o.Current(by.UnixMilli()).WithoutTombstones(); current.Live() {
+		winner = current.Winner()
+	}
 	if winner.Time.Time().After(by) {
 		return nil
 	}

@@ -161,6 +161,8 @@ func TestPurgeErasesTheLosersOfRegisters(t *testing.T) {
 			registers[k] = name + " in " + k.Type
 		}
 	}
+	lapsed := keyOf(crdt.Register, "expired winner")
+	storeConcurrent(t, lapsed, []causal.Sibling{old, {Value: []byte("new"), Time: 2, Expiry: 1000}}, c.Members...)
 	flag := keyOf(crdt.Map, "k", crdt.Field{Kind: crdt.Flag, Name: "f"})
 	storeConcurrent(t, flag, []causal.Sibling{{Value: crdt.Enabled, Time: 1}, {Value: crdt.Disabled, Time: 2}}, c.Members...)
 	prepareWholePurge(t, c)
@@ -177,6 +179,9 @@ func TestPurgeErasesTheLosersOfRegisters(t *testing.T) {
 			expect.Equal(t, "the value of "+name, string(crdt.Latest(siblings)), "new")
 			expect.Equal(t, name+" keeps a loser", bytes.Contains(record, []byte("old")), false)
 		}
+		record, _ := m.Store.Engine().Get(membertest.DataKey(m.State().Partition(lapsed), lapsed)) // it may be gone
+		hasValue := bytes.Contains(record, []byte("old")) || bytes.Contains(record, []byte("new"))
+		expect.Equal(t, "an expired register keeps a value", hasValue, false)
 		_, siblings := stored(flag)
 		expect.Equal(t, "the flag, whose older write wins", crdt.IsEnabled(siblings, false), true)
 	}
