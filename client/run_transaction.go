@@ -59,8 +59,8 @@ const (
 // most one commits within 24 hours. The others write nothing, and report isRepeat. They may still call
 // f: ignore what it has computed. After [ErrUnknown], call RunTransactionOnce again.
 //
-// A repeat has to use one of the keys that the committed call has written, and write no others. Any other
-// call with that idempotency key fails with [ErrInvalid].
+// A repeat has to use a key that the committed call has written, and no key that this call has not used.
+// Any other call with that idempotency key fails with [ErrInvalid], whose Field is "idempotency_key".
 //
 // The transaction stores the idempotency key in the bucket "ringd-transactions" of the bucket type that f
 // uses first. So f must always begin with the same type, and the user needs grants to read and write that bucket.
@@ -84,12 +84,13 @@ func (c *Client) RunTransactionOnce(
 		}
 		if earlier := found[0].Siblings; len(earlier) > 0 {
 			// A failure needs no check of the other reads.
-			tx.failure = invalid("idempotency_key", "another transaction has committed with it, and has written other keys")
-			isRepeat = repeats(string(earlier[0].Value), read, written)
+			tx.failure = invalid("idempotency_key", "another transaction has committed with it, and has used other keys")
+			isRepeat = repeats(string(earlier[0].Value), slices.Concat(read, written))
 			return nil
 		}
 		if len(written) > 0 {
-			tx.Put(used, idempotencyKey, []byte(`"`+strings.Join(written, " ")+`"`), WithTTL(onceTTL))
+			hashes := strings.Join(written, " ") + ";" + strings.Join(read, " ")
+			tx.Put(used, idempotencyKey, []byte(`"`+hashes+`"`), WithTTL(onceTTL))
 		}
 		return own
 	})
@@ -99,8 +100,8 @@ func (c *Client) RunTransactionOnce(
 	return false, err
 }
 
-// hashKeys returns a hash of each operation's key. The value of an idempotency key lists those of the
-// committed writes, because users without grants on these keys may read it.
+// hashKeys returns a hash of each operation's key. The value of an idempotency key lists the written keys,
+// a semicolon, and the keys that were read. It has hashes, because users without grants on these keys may read it.
 func hashKeys(operations []Operation) []string {
 	encode := base64.StdEncoding.EncodeToString
 	var hashes []string
@@ -111,14 +112,13 @@ func hashKeys(operations []Operation) []string {
 	return hashes
 }
 
-// repeats reports whether a call is a repeat of the one that has stored committed under their idempotency key.
-// read and written are the hashes of the call's keys.
-func repeats(committed string, read, written []string) bool {
-	isCommitted := func(hash string) bool { return strings.Contains(committed, hash) }
-	if len(written) == 0 {
-		return slices.ContainsFunc(read, isCommitted)
-	}
-	return !slices.ContainsFunc(written, func(hash string) bool { return !isCommitted(hash) })
+// repeats reports whether a call that uses the keys with the given hashes repeats the one that has stored
+// committed under their idempotency key.
+func repeats(committed string, hashes []string) bool {
+	written, _, _ := strings.Cut(committed, ";")
+	wasWritten := func(hash string) bool { return strings.Contains(written, hash) }
+	isNew := func(hash string) bool { return !strings.Contains(committed, hash) }
+	return slices.ContainsFunc(hashes, wasWritten) && !slices.ContainsFunc(hashes, isNew)
 }
 
 // Tx is the transaction that [Client.RunTransaction] passes to its function. It is valid only

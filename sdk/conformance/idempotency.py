@@ -246,7 +246,7 @@ class Idempotency(Case):
                 self.db.transaction(function, idempotency_key=self.name)
         self.assertEqual((shop.get("ü?"), shop.get(self.name), other.get("ü?")), (1, None, None))
         stored = self.db.bucket("ringd-transactions", type="strict").get(self.name)
-        self.assertEqual(stored, "bce0b20244f66193")  # as in the Go client
+        self.assertEqual(stored, "bce0b20244f66193;")  # as in the Go client
 
     def test_repeat_is_recognized_by_the_keys_that_it_writes(self) -> None:
         bucket = self.bucket("strict")
@@ -263,7 +263,27 @@ class Idempotency(Case):
         credit("house", "alice")
         self.assertRaisesRegex(ringd.InvalidRequest, "another transaction", credit, "house", "bob")
         self.assertRaisesRegex(ringd.InvalidRequest, "another transaction", credit)
+
+        def fail(tx: Any) -> None:
+            raise LookupError(tx.get(bucket, "house"), tx.get(bucket, "carol"))
+
+        with self.assertRaises(ringd.InvalidRequest) as raised:
+            self.db.transaction(fail, idempotency_key=self.name)
+        self.assertEqual(raised.exception.field, "idempotency_key")
         self.assertEqual([bucket.get(account) for account in ("alice", "house", "bob")], [1, 1, None])
+
+    def test_transaction_that_only_writes_is_overtaken_by_its_repeat(self) -> None:
+        bucket = self.bucket("strict")
+        other = self.enterContext(closing(ringd.Client(self.network.addresses, timeout=WITHIN)))
+        same = other.bucket(self.name, type="strict")
+
+        def overtake(exchange: Exchange) -> None:
+            other.transaction(lambda tx: tx.put(same, "k", "second"), idempotency_key=self.name)
+            forward(exchange)
+
+        self.network.plan(WRITE, overtake)
+        self.db.transaction(lambda tx: tx.put(bucket, "k", "first"), idempotency_key=self.name)
+        self.assertEqual(bucket.get("k"), "second")
 
     def test_transaction_returns_what_its_patch_has_made(self) -> None:
         bucket = self.bucket("strict")

@@ -103,6 +103,7 @@ func (b bank) testFunctionOnce(t *testing.T) {
 			return nil
 		},
 		func(tx *client.Tx) error { _, err := tx.Get(other, "stock"); return err },
+		func(tx *client.Tx) error { _, err := tx.GetAll(in, "stock", "refund"); return err },
 	} {
 		_, err = b.RunTransactionOnce(ctx, "sale", f)
 		wantError(t, err, client.ErrInvalid, "another transaction")
@@ -114,11 +115,11 @@ func (b bank) testFunctionOnce(t *testing.T) {
 	need(in.Put(ctx, "n", []byte("0")))(t)
 	count := func(tx *client.Tx) error {
 		tx.JSONPatch(in, "n", []byte(addOne))
+		_, _ = tx.Get(b.BucketType("bank").Bucket("ringd-transactions"), "count") // fixes what the call sees
 		return nil
 	}
 	isRepeat := need(b.RunTransactionOnce(ctx, "count", func(tx *client.Tx) error {
 		err := count(tx)
-		_, _ = tx.Get(b.BucketType("bank").Bucket("ringd-transactions"), "count") // fixes what the first call sees
 		need(b.RunTransactionOnce(ctx, "count", count))(t)
 		return err
 	}))(t)
@@ -132,5 +133,5 @@ func (b bank) testFunctionOnce(t *testing.T) {
 		return nil
 	}))(t)
 	used := b.BucketType("bank").Bucket("ringd-transactions")
-	wantValue(t, used, "format", `"bce0b20244f66193"`)
+	wantValue(t, used, "format", `"bce0b20244f66193;"`)
 }

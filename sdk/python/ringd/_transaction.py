@@ -24,7 +24,7 @@ LATE_WRITE = "a write came after the transaction's function has ended: await eve
 READS_CHECKED_EVERY = 0.005  # seconds
 ONCE_BUCKET = "ringd-transactions"  # has the idempotency keys of committed transactions, as in the Go client
 ONCE_TTL = 24 * 3600
-REUSED = "idempotency_key: another transaction has committed with it, and has written other keys"
+REUSED = "idempotency_key: another transaction has committed with it, and has used other keys"
 
 
 class _Address(NamedTuple):
@@ -34,7 +34,7 @@ class _Address(NamedTuple):
 
 
 def _hash(address: _Address) -> str:
-    """Stands for a written key in the value of an idempotency key, which users without grants on that key may read."""
+    """Stands for a key in the value of an idempotency key, which users without grants on that key may read."""
     return sha256(f"{address.bucket_b64} {address.key_b64}".encode()).hexdigest()[:16]
 
 
@@ -178,19 +178,21 @@ class BaseTransaction(Generic[D]):
         entry = yield from scope.read(self._call, self._idempotency_key)
         if entry.siblings:
             if not self._repeats(entry.siblings[0].data):
-                raise InvalidRequest(REUSED)
+                error = InvalidRequest(REUSED)
+                error.field = "idempotency_key"
+                raise error
             return False
-        self._reads[address] = entry
         if self._writes:
-            written = " ".join(map(_hash, self._writes))
-            self._writes[address] = ("put", scope.value_fields(written) | expiry_fields(ONCE_TTL))
+            hashes = ";".join(" ".join(map(_hash, addresses)) for addresses in (self._writes, self._reads))
+            self._writes[address] = ("put", scope.value_fields(hashes) | expiry_fields(ONCE_TTL))
+        self._reads[address] = entry
         return True
 
     def _repeats(self, committed: bytes) -> bool:
-        """Reports whether this call uses a key that the committed one has written, and writes no other."""
-        if self._writes:
-            return all(_hash(address).encode() in committed for address in self._writes)
-        return any(_hash(address).encode() in committed for address in self._reads)
+        """Reports whether this call uses a key that the committed one has written, and none that it has not used."""
+        written = committed.partition(b";")[0]
+        hashes = [_hash(address).encode() for address in (*self._reads, *self._writes)]
+        return any(used in written for used in hashes) and all(used in committed for used in hashes)
 
     def _commit(self) -> Steps[bool]:
         """Returns False if a key has changed since it was read."""

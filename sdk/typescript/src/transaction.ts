@@ -28,7 +28,7 @@ const LATE_WRITE = "a write came after the transaction's function has ended: awa
 /** Has the idempotency keys of committed transactions, as in the Go client. */
 const ONCE_BUCKET = 'ringd-transactions';
 const ONCE_TTL_MS = 24 * 3_600_000;
-const REUSED = 'idempotencyKey: another transaction has committed with it, and has written other keys';
+const REUSED = 'idempotencyKey: another transaction has committed with it, and has used other keys';
 
 /** The result of a patch in a transaction. */
 export class Patched<V> {
@@ -217,22 +217,23 @@ export class Transaction {
     const address = addressOf(new Bucket(scope), this.#idempotencyKey);
     const { siblings } = await scope.read(this.#call, this.#idempotencyKey);
     if (siblings.length > 0) {
-      if (!this.#repeats(siblings[0].data)) throw new InvalidRequest(REUSED);
-      return false;
+      if (this.#repeats(siblings[0].data.toString())) return false;
+      throw Object.assign(new InvalidRequest(REUSED), { field: 'idempotency_key' });
     }
-    this.#reads.set(address, undefined);
     if (this.#writes.size > 0) {
-      const written = [...this.#writes.keys()].map(hashOf).join(' ');
-      const fields = { ...expiryFields({ ttlMs: ONCE_TTL_MS }), ...scope.valueFields(written) };
+      const hashes = [this.#writes, this.#reads].map((used) => [...used.keys()].map(hashOf).join(' ')).join(';');
+      const fields = { ...expiryFields({ ttlMs: ONCE_TTL_MS }), ...scope.valueFields(hashes) };
       this.#writes.set(address, { kind: 'put', fields });
     }
+    this.#reads.set(address, undefined);
     return true;
   }
 
-  /** Reports whether this call uses a key that the committed one has written, and writes no other. */
-  #repeats(committed: Buffer): boolean {
-    const isCommitted = (address: string) => committed.includes(hashOf(address));
-    return this.#writes.size > 0 ? [...this.#writes.keys()].every(isCommitted) : [...this.#reads.keys()].some(isCommitted);
+  /** Reports whether this call uses a key that the committed one has written, and none that it has not used. */
+  #repeats(committed: string): boolean {
+    const [written] = committed.split(';');
+    const hashes = [...this.#reads.keys(), ...this.#writes.keys()].map(hashOf);
+    return hashes.some((used) => written.includes(used)) && hashes.every((used) => committed.includes(used));
   }
 
   /** Returns false if a key has changed since it was read. */
@@ -269,7 +270,7 @@ function addressOf<V>(bucket: Bucket<V>, key: Key): string {
   return JSON.stringify({ type, bucket_b64: toBase64(name), key_b64: toBase64(key) });
 }
 
-/** Stands for a written key in the value of an idempotency key, which users without grants on that key may read. */
+/** Stands for a key in the value of an idempotency key, which users without grants on that key may read. */
 function hashOf(address: string): string {
   const { bucket_b64, key_b64 } = JSON.parse(address);
   return hash('sha256', `${bucket_b64} ${key_b64}`).slice(0, 16);
