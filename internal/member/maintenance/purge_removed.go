@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
@@ -13,12 +14,19 @@ import (
 // Members remove deleted bucket types and unused index entries in the background. A purge has to come after
 // that, because it only erases what the store has deleted.
 
+const (
+	// clearedWithin bounds the wait for the removal of deleted types. The purge then names the type, and tries again.
+	clearedWithin = 15 * time.Second
+	// checkClearedEvery is how often awaitClearedTypes looks at the cluster state.
+	checkClearedEvery = 100 * time.Millisecond
+)
+
 // awaitClearedTypes waits until this member has removed its keys of the deleted bucket types.
 func (mr *Runner) awaitClearedTypes(ctx context.Context) error {
-	deadline := clock.Now().Add(hintsWithin)
+	deadline := clock.Now().Add(clearedWithin)
 	for name := range mr.node.State().DeletedTypes {
 		for slices.Contains(mr.node.State().DeletedTypes[name].Holders, mr.self) {
-			if clock.Now().After(deadline) || !clock.Sleep(ctx, recountHintsEvery) {
+			if clock.Now().After(deadline) || !clock.Sleep(ctx, checkClearedEvery) {
 				return fmt.Errorf("the member has yet to remove its keys of the deleted bucket type %q", name)
 			}
 		}
