@@ -49,8 +49,7 @@ func TestMemberOf08IsNotTrustedWithRevocations(t *testing.T) {
 	// node2 plays release 0.9 during an upgrade, and the others play release 0.8.
 	play := func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 		_, removes := request.(*ringdv1.RemoveUserRequest)
-		_, creates := request.(*ringdv1.CreateBucketTypeRequest)
-		if p, _ := peer.FromContext(ctx); (removes || creates) && p.LocalAddr.String() == s.cluster.Addresses()[2] {
+		if p, _ := peer.FromContext(ctx); removes && p.LocalAddr.String() == s.cluster.Addresses()[2] {
 			return nil, fakecluster.Refusal(codes.FailedPrecondition, "first upgrade node0")
 		}
 		if removes {
@@ -63,9 +62,32 @@ func TestMemberOf08IsNotTrustedWithRevocations(t *testing.T) {
 
 	s.setWires(11, 11, 12)
 	s.fails(exit.Precondition, "first upgrade node0", words("user remove shop")...)
-	s.fails(exit.Precondition, "first upgrade node0", words("bucket-type create reused")...)
 	s.setWires(11, 11, 11)
 	s.fails(exit.Precondition, "remove it again", words("user remove shop")...)
 	s.setWires(12, 12, 12)
 	s.ok(words("user remove shop")...)
+}
+
+func TestOldGrantsOpenNoNewBucketTypeDuringAnUpgrade(t *testing.T) {
+	on := func(bucketType string) []*ringdv1.Grant {
+		return []*ringdv1.Grant{{Range: &ringdv1.Range{BucketType: bucketType}}}
+	}
+	listGrants := func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+		switch request.(type) {
+		case *ringdv1.ListUsersRequest:
+			return &ringdv1.ListUsersResponse{Users: []*ringdv1.User{{Grants: on("carts")}}}, nil
+		case *ringdv1.ListRolesRequest:
+			return &ringdv1.ListRolesResponse{Roles: []*ringdv1.Role{{Grants: on("orders")}}}, nil
+		}
+		return next(ctx, request)
+	}
+	s := &session{t: t, cluster: fakecluster.New(t, 3, grpc.ChainUnaryInterceptor(listGrants))}
+	s.env = map[string]string{addrVariable: s.cluster.Addresses()[0]}
+
+	s.setWires(11, 11, 11)
+	s.fails(exit.Precondition, "would open the new one", words("bucket-type create carts")...)
+	s.fails(exit.Precondition, "would open the new one", words("bucket-type create orders")...)
+	s.ok(words("bucket-type create fresh")...)
+	s.setWires(12, 12, 12)
+	s.ok(words("bucket-type create carts")...)
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -198,16 +197,10 @@ keys for twice that time.`,
 				t.DisableWins = &disable
 			}
 			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
-				upgrade, err := cli.AskUpgrade(ctx, c)
-				if err != nil {
+				if err := checkNoStaleGrants(ctx, c, t.Name); err != nil {
 					return err
 				}
-				var r *ringdv1.CreateBucketTypeResponse
-				// A member of 0.8 would let the grants on a deleted type open the new one.
-				err = upgrade.PreferUpgraded(c, func(conn grpc.ClientConnInterface) (err error) {
-					r, err = ringdv1.NewAdminClient(conn).CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t})
-					return err
-				})
+				r, err := c.Admin().CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t})
 				created := r.GetBucketType()
 				if n := created.GetN(); created.GetStrict() && n < 3 {
 					fmt.Fprintf(ctl.Err,
@@ -285,7 +278,7 @@ of its buckets. Other quotas stay. "ringctl top" shows how much of each is used.
 unless --feed-retention is given. --feed=false switches the feed off. That ends the
 positions of all its readers, even if it is switched on again.
 
---last-write-wins=false reads all keys of the type, which may need a longer --timeout. It is
+--last-write-wins=false reads all keys, which may need a longer --timeout. It is
 refused while a key has hidden siblings: "ringctl purge --wait" erases them.`,
 		Example: `  ringctl bucket-type update orders --r all
   ringctl bucket-type update readings --last-write-wins=false --sloppy --ttl 30m
