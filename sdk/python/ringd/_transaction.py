@@ -183,7 +183,7 @@ class BaseTransaction(Generic[D]):
                 raise error
             return False
         if self._writes:
-            hashes = ";".join(" ".join(map(_hash, addresses)) for addresses in (self._writes, self._reads))
+            hashes = " ".join(map(_hash, self._writes)) + ";" + " ".join(map(_hash, self._reads))
             self._writes[address] = ("put", scope.value_fields(hashes) | expiry_fields(ONCE_TTL))
         self._reads[address] = entry
         return True
