@@ -84,6 +84,20 @@ func (s *Store) EmptyLogs(ctx context.Context) error {
 	return s.flush(ctx)
 }
 
+// ReplaceVanishedLogs returns the write-ahead logs that another program has removed. Syncs of such a log still
+// succeed, but a crash would lose its writes. So it flushes them to tables, and begins a new log. If the
+// whole directory is gone, that ends the process, like any failure to write a log.
+func (s *Store) ReplaceVanishedLogs(ctx context.Context) (paths []string, _ error) {
+	if !s.gate.Enter() {
+		return nil, storage.ErrClosed
+	}
+	defer s.gate.Leave()
+	if paths = s.wal.takeVanishedLogs(); len(paths) == 0 {
+		return nil, nil
+	}
+	return paths, s.flush(ctx)
+}
+
 // flush begins a new log, and waits until the earlier ones are flushed or ctx ends.
 func (s *Store) flush(ctx context.Context) error {
 	flushed, err := s.db.AsyncFlush()

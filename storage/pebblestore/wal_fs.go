@@ -23,6 +23,8 @@ type walFS struct {
 	reserve func() int64 // Options.ReserveBytes
 	// reuse is held while an old log is reused or removed.
 	reuse sync.Mutex
+	// logs has as keys the paths of the logs that the store has created, and has not removed or reused.
+	logs sync.Map
 	// refusesReuse is true while a purge replaces the logs. A reused file keeps the end of its old log.
 	refusesReuse atomic.Bool
 	// failed is called with each write or sync error once the store is open (walFS.running). Until
@@ -65,6 +67,7 @@ func (c *walFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 func (c *walFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	c.reuse.Lock()
 	defer c.reuse.Unlock()
+	c.logs.Delete(oldname)
 	// Store.removeFlushedLogs may have removed the old log, or a job that removes old *.log files.
 	if _, err := c.Stat(oldname); errors.Is(err, os.ErrNotExist) {
 		return c.Create(newname, category)
@@ -79,6 +82,26 @@ func (c *walFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCat
 	return c.wrap(newname, f, false, err)
 }
 
+// Remove implements vfs.FS.
+func (c *walFS) Remove(name string) error {
+	c.logs.Delete(name)
+	return c.FS.Remove(name)
+}
+
+// takeVanishedLogs returns the logs that another program has removed since the last call.
+func (c *walFS) takeVanishedLogs() (paths []string) {
+	for key := range c.logs.Range {
+		path := key.(string)
+		if _, err := c.Stat(path); !errors.Is(err, os.ErrNotExist) {
+			continue
+		}
+		if _, isExpected := c.logs.LoadAndDelete(path); isExpected { // the store may just have removed it itself
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
 func isLog(name string) bool { return strings.HasSuffix(name, ".log") }
 
 func (c *walFS) wrap(name string, f vfs.File, small bool, err error) (vfs.File, error) {
@@ -88,6 +111,7 @@ func (c *walFS) wrap(name string, f vfs.File, small bool, err error) (vfs.File, 
 	if err != nil {
 		return nil, c.check(err)
 	}
+	c.logs.Store(name, nil)
 	return &walFile{File: f, fs: c, small: small}, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"log/slog"
 	"path/filepath"
 	"sync"
@@ -17,6 +18,7 @@ import (
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/admin/reports"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/base/yield"
 	"github.com/ringd/ringd/internal/monitor/metrics"
@@ -147,6 +149,7 @@ func (d *Store) Run(ctx context.Context, m Maintenance) {
 	running.Go(func() { clock.Every(ctx, time.Second, d.readMetrics) })
 	running.Go(func() { clock.Every(ctx, time.Second, d.resizeBlockCache) })
 	running.Go(func() { clock.Every(ctx, redoMarkEvery, d.clearRedoMark) })
+	running.Go(func() { clock.Every(ctx, time.Second, func() { d.replaceVanishedLogs(ctx) }) })
 	running.Go(func() { d.controlYielding(ctx) })
 	running.Go(func() { d.disk.watch(ctx, reserve, d.pool.Room) })
 	running.Go(func() { reclaimer.run(ctx) })
@@ -159,6 +162,15 @@ func (d *Store) Run(ctx context.Context, m Maintenance) {
 // themselves, because Pebble's metrics wait for a lock that a flush holds while it syncs. If the
 // disk hangs, the saved metrics just stay as they are.
 func (d *Store) readMetrics() { d.storeMetrics.Store(new(d.engine.Metrics())) }
+
+// replaceVanishedLogs saves the writes in logs that were removed, as by a job that cleans up *.log files.
+func (d *Store) replaceVanishedLogs(ctx context.Context) {
+	paths, err := d.engine.ReplaceVanishedLogs(ctx)
+	if len(paths) > 0 {
+		removed := fmt.Errorf("another program has removed the write-ahead logs %q: exclude them from jobs that clean up logs", paths)
+		event.StoreError.Report(d.config.Logger, "detail", errors.Join(removed, err).Error())
+	}
+}
 
 // redoMarkEvery is the pause in ingestions after which the data directory loses its redo mark. The
 // next ingestion then costs two more syncs.
