@@ -37,11 +37,13 @@ func (r *restorer) storeType(
 		r.notef("bucket type %s gets its quotas once all records are restored", wanted.Name)
 		r.journal.postpone(&r.journal.state.PostponedQuotas, wanted.Name)
 	}
-	if present == nil {
-		_, err = admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: wanted, Restored: true})
-	} else {
-		err = r.updateType(ctx, wanted)
+	if present != nil {
+		return r.updateType(ctx, wanted)
 	}
+	if err := cli.CheckNoStaleGrants(ctx, r.Cluster.Client, wanted.Name); err != nil {
+		return err
+	}
+	_, err = admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: wanted, Restored: true})
 	return err
 }
 

@@ -197,7 +197,7 @@ keys for twice that time.`,
 				t.DisableWins = &disable
 			}
 			return ctl.WithClient(cmd, func(ctx context.Context, c *client.Client) error {
-				if err := checkNoStaleGrants(ctx, c, t.Name); err != nil {
+				if err := cli.CheckNoStaleGrants(ctx, c, t.Name); err != nil {
 					return err
 				}
 				r, err := c.Admin().CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t})

@@ -1,4 +1,4 @@
-package settings
+package cli
 
 import (
 	"context"
@@ -6,16 +6,15 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/internal/format/redisrecord"
 )
 
-// checkNoStaleGrants returns an error if grants on a deleted bucket type would open a new type of that name.
+// CheckNoStaleGrants returns an error if grants on a deleted bucket type would open a new type of that name.
 // Members of 0.9 check that themselves, but during an upgrade a member of 0.8 may get the request.
-func checkNoStaleGrants(ctx context.Context, c *client.Client, name string) error {
-	upgrade, err := cli.AskUpgrade(ctx, c)
+func CheckNoStaleGrants(ctx context.Context, c *client.Client, name string) error {
+	upgrade, err := AskUpgrade(ctx, c)
 	why := upgrade.WhyNoRevocation()
 	if err != nil || why == "" || name == redisrecord.Type { // only Redis' type can get grants before it exists
 		return err
