@@ -84,8 +84,8 @@ func (s *Store) EmptyLogs(ctx context.Context) error {
 	return s.flush(ctx)
 }
 
-// ReplaceVanishedLogs returns the write-ahead logs that another program has removed. Syncs of such a log still
-// succeed, but a crash would lose its writes. So it flushes them to tables, and begins a new log. If the
+// ReplaceVanishedLogs returns the write-ahead logs that another program has removed or rotated. Syncs of such a
+// log still succeed, but a crash would lose its writes. So it flushes them to tables, and begins a new log. If the
 // whole directory is gone, that ends the process, like any failure to write a log.
 func (s *Store) ReplaceVanishedLogs(ctx context.Context) (paths []string, _ error) {
 	if !s.gate.Enter() {

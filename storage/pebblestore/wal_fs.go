@@ -2,6 +2,7 @@ package pebblestore
 
 import (
 	"errors"
+	"io"
 	"os"
 	"strings"
 	"sync"
@@ -23,7 +24,7 @@ type walFS struct {
 	reserve func() int64 // Options.ReserveBytes
 	// reuse is held while an old log is reused or removed.
 	reuse sync.Mutex
-	// logs has as keys the paths of the logs that the store has created, and has not removed or reused.
+	// logs maps the path of each log that the store has created, and has not removed or reused, to its *walFile.
 	logs sync.Map
 	// refusesReuse is true while a purge replaces the logs. A reused file keeps the end of its old log.
 	refusesReuse atomic.Bool
@@ -88,11 +89,11 @@ func (c *walFS) Remove(name string) error {
 	return c.FS.Remove(name)
 }
 
-// takeVanishedLogs returns the logs that another program has removed since the last call.
+// takeVanishedLogs returns the logs that another program has removed or rotated since the last call.
 func (c *walFS) takeVanishedLogs() (paths []string) {
-	for key := range c.logs.Range {
+	for key, log := range c.logs.Range {
 		path := key.(string)
-		if _, err := c.Stat(path); !errors.Is(err, os.ErrNotExist) {
+		if !c.hasVanished(path, log.(*walFile).hasRecords.Load()) {
 			continue
 		}
 		if _, isExpected := c.logs.LoadAndDelete(path); isExpected { // the store may just have removed it itself
@@ -100,6 +101,22 @@ func (c *walFS) takeVanishedLogs() (paths []string) {
 		}
 	}
 	return paths
+}
+
+// hasVanished reports whether a log is missing, or has lost its first record. A rotation leaves an empty file,
+// in which later writes leave a hole of zeros.
+func (c *walFS) hasVanished(path string, hasRecords bool) bool {
+	f, err := c.Open(path)
+	if err != nil {
+		return errors.Is(err, os.ErrNotExist)
+	}
+	defer f.Close()
+	if !hasRecords {
+		return false
+	}
+	var header [8]byte // has the record's checksum, length and type, which is never 0
+	_, err = f.ReadAt(header[:], 0)
+	return errors.Is(err, io.EOF) || err == nil && header == [8]byte{}
 }
 
 func isLog(name string) bool { return strings.HasSuffix(name, ".log") }
@@ -111,8 +128,9 @@ func (c *walFS) wrap(name string, f vfs.File, small bool, err error) (vfs.File, 
 	if err != nil {
 		return nil, c.check(err)
 	}
-	c.logs.Store(name, nil)
-	return &walFile{File: f, fs: c, small: small}, nil
+	log := &walFile{File: f, fs: c, small: small}
+	c.logs.Store(name, log)
+	return log, nil
 }
 
 // OpenDir implements vfs.FS. A new log exists only after its directory was synced, so a failed sync
@@ -161,6 +179,8 @@ type walFile struct {
 	small bool // the log gets no preallocated space
 	// These are offsets in the log. Invariant: allocated is at most requested.
 	written, allocated, requested int64
+	// hasRecords is true once a sync has followed a write.
+	hasRecords atomic.Bool
 }
 
 func (f *walFile) Write(p []byte) (int, error) {
@@ -174,12 +194,20 @@ func (f *walFile) Write(p []byte) (int, error) {
 
 func (f *walFile) Sync() error {
 	defer f.fs.observe(time.Now())
-	return f.fs.check(f.File.Sync())
+	return f.synced(f.File.Sync())
 }
 
 func (f *walFile) SyncData() error {
 	defer f.fs.observe(time.Now())
-	return f.fs.check(f.File.SyncData())
+	return f.synced(f.File.SyncData())
+}
+
+// synced records the outcome of a sync, and returns it.
+func (f *walFile) synced(err error) error {
+	if err == nil && f.written > 0 {
+		f.hasRecords.Store(true)
+	}
+	return f.fs.check(err)
 }
 
 func (f *walFile) SyncTo(length int64) (bool, error) {

@@ -90,42 +90,46 @@ func TestLostFilesOfTheStore(t *testing.T) {
 }
 
 // Syncs of a removed file succeed, so a running member has to look for its logs.
-func TestFilesAreRemovedUnderARunningMember(t *testing.T) {
+func TestLogsVanishUnderARunningMember(t *testing.T) {
 	t.Parallel()
 	const keys = 20
 	c := proctest.StartPartitioned(t, 1, 8)
-	m, bucket := c.Members[0], c.Client().Bucket("b")
-	put := func(ctx context.Context, key string) error {
-		_, err := bucket.Put(ctx, key, []byte("v"))
-		return err
-	}
-	every(t, 0, keys/2, put)
-	logs, err := filepath.Glob(filepath.Join(m.Dir, "store", "*.log"))
-	for _, path := range logs {
-		if removal := os.Remove(path); !errors.Is(removal, os.ErrNotExist) { // the member may be reusing it
-			err = errors.Join(err, removal)
-		}
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	newest := filepath.Base(logs[len(logs)-1])
-	wait.Until(t, "the member reports "+newest, func() bool { return strings.Contains(m.Log(), newest) })
-	every(t, keys/2, keys, put)
-	m.Kill()
-	m.Start()
-	c.WaitServing()
-	bucket = c.Client().Bucket("b") // the member has new ports
-	for i := range keys {
-		wait.For(t, "a read after the crash", func(ctx context.Context) error {
-			_, err := bucket.Get(ctx, fmt.Sprint("k", i))
+	m := c.Members[0]
+	for how, harm := range map[string]func(path string) error{
+		"removed":   os.Remove,
+		"truncated": func(path string) error { return os.Truncate(path, 0) },
+		"rotated": func(path string) error {
+			return errors.Join(os.Rename(path, path+".1"), os.WriteFile(path, nil, 0o600))
+		},
+	} {
+		bucket := c.Client().Bucket(how)
+		put := func(ctx context.Context, key string) error {
+			_, err := bucket.Put(ctx, key, make([]byte, 1<<10))
 			return err
-		})
+		}
+		every(t, 0, keys/2, put)
+		logs, _ := filepath.Glob(filepath.Join(m.Dir, "store", "*.log"))
+		newest := logs[len(logs)-1]
+		if err := harm(newest); err != nil {
+			t.Fatal(err)
+		}
+		wait.Until(t, "the member reports a log that was "+how, func() bool { return strings.Contains(m.Log(), newest) })
+		every(t, keys/2, keys, put)
+		m.Kill()
+		m.Start()
+		c.WaitServing()
+		bucket = c.Client().Bucket(how) // the member has new ports
+		for i := range keys {
+			wait.For(t, "a key from a log that was "+how, func(ctx context.Context) error {
+				_, err := bucket.Get(ctx, fmt.Sprint("k", i))
+				return err
+			})
+		}
 	}
 
 	if err := os.Rename(m.Dir, filepath.Join(t.TempDir(), "elsewhere")); err != nil {
 		t.Fatal(err)
 	}
 	wait.Until(t, "the member exits", func() bool { return !m.Running() })
-	mustSay(t, m.Log(), "write-ahead log")
+	mustSay(t, m.Log(), "storage: write-ahead log: ")
 }

@@ -167,7 +167,7 @@ func (d *Store) readMetrics() { d.storeMetrics.Store(new(d.engine.Metrics())) }
 func (d *Store) replaceVanishedLogs(ctx context.Context) {
 	paths, err := d.engine.ReplaceVanishedLogs(ctx)
 	if len(paths) > 0 {
-		removed := fmt.Errorf("another program has removed the write-ahead logs %q: exclude them from jobs that clean up logs", paths)
+		removed := fmt.Errorf("another program has removed or rotated the write-ahead logs %q: exclude them from such jobs", paths)
 		event.StoreError.Report(d.config.Logger, "detail", errors.Join(removed, err).Error())
 	}
 }
