@@ -2,7 +2,6 @@ package pebblestore
 
 import (
 	"math"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,22 +31,24 @@ type compactionScheduler struct {
 	extra func() int64
 
 	// granting serializes s.grant, which acquires Pebble's lock while holding it. To avoid deadlock,
-	// methods that Pebble calls under its own lock must not acquire this mutex.
-	granting     sync.Mutex
+	// methods that Pebble calls under its own lock must not acquire it. It is a semaphore and no mutex,
+	// because synctest.Wait never returns while a goroutine waits for a mutex.
+	granting     chan struct{}
 	unregistered atomic.Bool
 }
 
 // Register implements pebble.CompactionScheduler.
 func (s *compactionScheduler) Register(_ int, db pebble.DBForCompaction) {
 	s.db = db
+	s.granting = make(chan struct{}, 1)
 	s.timer = time.AfterFunc(math.MaxInt64, s.grant)
 	s.timer.Stop()
 }
 
 // Unregister implements pebble.CompactionScheduler.
 func (s *compactionScheduler) Unregister() {
-	s.granting.Lock()
-	defer s.granting.Unlock()
+	s.granting <- struct{}{}
+	defer func() { <-s.granting }()
 	s.unregistered.Store(true)
 	s.timer.Stop()
 }
@@ -79,8 +80,8 @@ func (s *compactionScheduler) isBelowLimit() bool {
 // grant starts waiting compactions up to the concurrency limit. Pebble does not call TrySchedule
 // while a compaction waits.
 func (s *compactionScheduler) grant() {
-	s.granting.Lock()
-	defer s.granting.Unlock()
+	s.granting <- struct{}{}
+	defer func() { <-s.granting }()
 	for !s.unregistered.Load() {
 		if !s.isBelowLimit() {
 			s.timer.Reset(regrantEvery)
@@ -101,8 +102,8 @@ func (s *compactionScheduler) Done() {
 }
 
 func (s *compactionScheduler) callAfterEach() {
-	s.granting.Lock() // keeps the database open
-	defer s.granting.Unlock()
+	s.granting <- struct{}{} // keeps the database open
+	defer func() { <-s.granting }()
 	if s.afterEach != nil && !s.unregistered.Load() {
 		s.afterEach(s.db.(*pebble.DB))
 	}
