@@ -40,6 +40,7 @@ func TestChecksRestoreAMissingValue(t *testing.T) {
 		}
 		m.Start()
 		c.WaitServing()
+		ctl = c.Ctl() // another test's cluster may get the member's former port
 		ctl.Must(t, "status", "--wait", "1m")
 		args := strings.Fields(check.command)
 		if r := ctl.Run(within(t), args...); r.Code != 1 || !strings.Contains(r.Stderr, check.says) {
