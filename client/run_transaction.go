@@ -59,7 +59,7 @@ const (
 // most one commits within 24 hours. The others write nothing, and report isRepeat. They may still call
 // f: ignore what it has computed. After [ErrUnknown], call RunTransactionOnce again.
 //
-// A repeat has to use a key that the committed call has written, and no key that this call has not used.
+// A repeat has to use only keys that the committed call has used, and at least one that it has written.
 // Any other call with that idempotency key fails with [ErrInvalid], whose Field is "idempotency_key".
 //
 // The transaction stores the idempotency key in the bucket "ringd-transactions" of the bucket type that f
@@ -112,8 +112,8 @@ func hashKeys(operations []Operation) []string {
 	return hashes
 }
 
-// repeats reports whether a call that uses the keys with the given hashes repeats the one that has stored
-// committed under their idempotency key.
+// repeats reports whether a call is a repeat. committed is the stored value of its idempotency key, and
+// hashes stands for the keys that the call has used.
 func repeats(committed string, hashes []string) bool {
 	written, _, _ := strings.Cut(committed, ";")
 	wasWritten := func(hash string) bool { return strings.Contains(written, hash) }
