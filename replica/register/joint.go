@@ -39,6 +39,10 @@ func (o Owner) Draft(p Proposer) (Draft, bool) {
 	if decodeErr != nil || len(ledger.Intents) > 0 || isContested {
 		return Draft{}, false
 	}
+	if namesNoState(d.base) {
+		// An acceptor may have merged further terms than this owner, but none that this owner has not closed.
+		d.state.State.Forgotten = max(d.base, causal.BallotsOf(o.Seen, o.Class).Promised)
+	}
 	// A coordinator votes for a state of its own joint write only after another owner has accepted it.
 	s := d.state.State
 	d.isChosen = o.Object.HasVote() && s.Leader == p.Incarnation && s.Marks[p.Slot] == d.base
@@ -109,6 +113,9 @@ func HasMark(o causal.Object, ballot causal.Ballot) bool {
 	return s != nil && slices.Contains(s.State.Marks[:], ballot)
 }
 
+// namesNoState reports whether base stands for a key that was never written, or was deleted in a merged term.
+func namesNoState(base causal.Ballot) bool { return base == 0 || base == TermEnd(base) }
+
 // MayAcceptJoint reports whether the owner may accept a state that a joint write has built on the state
 // with the ballot base. Its coordinator has not campaigned, so the owner checks that a campaign would
 // have found no later state here.
@@ -117,7 +124,8 @@ func (o Owner) MayAcceptJoint(offered, base causal.Ballot) bool {
 	// lacks the key, and only a campaign can tell whether the value was deleted or lost.
 	isDisputed := base == TermEnd(base) && o.Object.MustBeKept()
 	latest := o.Object.Ballots().Accepted
-	if !o.Object.MustBeKept() {
+	// Owners merge a term at different times. If neither has a value, the merged ballot tells nothing new.
+	if !o.Object.MustBeKept() && !namesNoState(base) {
 		latest = max(latest, causal.BallotsOf(o.Seen, o.Class).Accepted)
 	}
 	return offered >= o.Promised() && latest <= base && !isDisputed

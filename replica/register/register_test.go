@@ -326,3 +326,33 @@ func TestLeaderWithALostRecordTakesANewTerm(t *testing.T) {
 		t.Errorf("it decides %+v, want a campaign above the term %#x", d, p.Campaign)
 	}
 }
+
+func TestJointWriteOfAKeyThatTheCoordinatorLacks(t *testing.T) {
+	written := newOwner(t, 2)
+	value := written.write(put(1, "a")).Register
+	deletion := written.write(put(2, "")).Register
+	closed := register.TermEnd(deletion.Ballots().Accepted)
+	merged := causal.Ballots{Accepted: closed, Promised: closed}.Vector(class)
+
+	for name, c := range map[string]struct {
+		coordinator, acceptor causal.Object
+		isAccepted            bool
+	}{
+		"both lack it":                     {isAccepted: true},
+		"the acceptor has a value":         {acceptor: value},
+		"the acceptor has a deletion":      {acceptor: deletion},
+		"only the coordinator has a value": {coordinator: value},
+	} {
+		coordinator, acceptor := newOwner(t, 0), newOwner(t, 1)
+		coordinator.Object, coordinator.Seen = c.coordinator, causal.Ballots{Promised: closed}.Vector(class)
+		acceptor.Object, acceptor.Seen = c.acceptor, merged
+		draft, _ := coordinator.Draft(coordinator.Proposer)
+		offered, base := draft.Finish()
+		if got := acceptor.MayAcceptJoint(offered.Ballots().Accepted, base); got != c.isAccepted {
+			t.Errorf("%s: accepted is %v", name, got)
+		}
+		if forgotten := offered.State().State.Forgotten; c.isAccepted && forgotten != closed {
+			t.Errorf("%s: the state claims to know all writes above %#x, want %#x", name, forgotten, closed)
+		}
+	}
+}

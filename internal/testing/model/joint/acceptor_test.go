@@ -121,10 +121,14 @@ func (r *run) checkNext(s *state, d delivery) bool {
 func (r *run) refuses(s *state, o *offer, k, slot uint8) bool {
 	part := &s.partitions[k]
 	v := &part.vnodes[slot]
+	latest := v.latest().ballot
+	if o.bases[k] == 0 || o.forgotten.has(k) {
+		latest = v.ballot
+	}
 	switch {
 	case part.promise(slot) > o.states[k].ballot && r.keeps(promiseIsChecked):
 		return true
-	case v.latest().ballot > o.bases[k] && r.keeps(baseIsChecked):
+	case latest > o.bases[k] && r.keeps(baseIsChecked):
 		return true
 	}
 	return v.content != deleted && o.forgotten.has(k) && r.keeps(valueRefutesMergedBase)

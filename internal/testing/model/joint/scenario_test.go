@@ -114,6 +114,8 @@ var large = map[string]scenario{
 	"forgotten key":                  {joints: twoKeys, first: forgottenKey, offers: 2, copies: 1},
 	"joint deletion and a crash":     {joints: deleteOne, hasExecutors: true, reaper: slotB, closings: 1, faulty: of(slotB), crashes: 1},
 	"joint deletion and a new value": {joints: []jointWrite{{keys: firstKey, deletes: firstKey}, firstAtA}, reaper: slotA, closings: 1},
+	"new key in a merged term":       {joints: oneKey, plains: plains(putAtC, deleteAtB), first: newKey, reaper: slotB, closings: 1},
+	"forgotten key in a merged term": {joints: oneKey, plains: plains(putAtC), first: forgottenKey, offers: 2, reaper: slotB, closings: 1},
 	"deletion or expiry":             {joints: twoKeys, plains: plains(deleteAtB), reaper: slotB, closings: 1},
 
 	"backup":                    {joints: twoKeys, hasBackup: true},
