@@ -133,7 +133,7 @@ func (x *Executor) isOverruledLate(k replica.Key, o causal.Object) bool {
 	if !x.view.Types[k.Type].LastWriteWins || len(o.Siblings) < 2 || !o.Live() {
 		return false
 	}
-	winner := causal.Fold(o, causal.FoldOptions{LastWriteWins: true}).Siblings[0]
+	winner := o.Winner()
 	// Assume the shortest feed retention that a site may have. Only simulations configure less than
 	// FeedRetentionMin.
 	shortest := min(replica.FeedRetentionMin, x.view.Types[k.Type].Feed.Retention)

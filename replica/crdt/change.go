@@ -72,10 +72,9 @@ func SumOf(siblings []causal.Sibling) (Sum, error) {
 }
 
 // Latest returns the value of a register. Its siblings compete like those of a key with
-// last-write-wins: see [causal.Fold]. At least one sibling must not be a tombstone.
+// last-write-wins: see [causal.Object.Winner]. At least one sibling must not be a tombstone.
 func Latest(siblings []causal.Sibling) []byte {
-	values := causal.Object{Siblings: siblings}.WithoutTombstones()
-	return causal.Fold(values, causal.FoldOptions{LastWriteWins: true}).Siblings[0].Value
+	return causal.Object{Siblings: siblings}.WithoutTombstones().Winner().Value
 }
 
 // The values of a flag's siblings.
