@@ -27,6 +27,7 @@ var regressions = []regression{
 	{workloads: sim.WithTransactions, seed: 3, situation: []string{"transaction: unknown outcome, and applied"}},
 	{workloads: sim.WithJoints, seed: 1799458793647291101, isAged: true},
 	{workloads: sim.WithJoints, seed: 1799504798568732676, isAged: true},
+	{workloads: sim.WithJoints, seed: 1799524803027876934, isAged: true},
 	{workloads: sim.WithFeeds, seed: 1799504017939012731, isAged: true},
 	{workloads: sim.WithFeeds, seed: 1575, situation: []string{"recovery that went back to former owners", "feed: position expired"}},
 	{workloads: sim.WithIndexes, seed: 72, situation: []string{"blocks lost at several members", "drop: name of a deleted type used again"}},

@@ -21,18 +21,18 @@ func (k *strictKey) checkHistory() {
 	var history []porcupine.Operation
 	var doubtful []modelCall
 	calls := k.modelCalls()
+	ends := deadEndsOf(calls)
 	for _, c := range calls {
 		if c.outcome == unknown {
 			doubtful = append(doubtful, c)
 		} else {
 			history = append(history, porcupine.Operation{
 				Input:  c,
-				Call:   c.began.UnixNano(),
+				Call:   ends.earliest(calls, c).UnixNano(),
 				Return: c.until.UnixNano(),
 			})
 		}
 	}
-	ends := deadEndsOf(calls)
 	steps, furthest := 0, begin
 	model := porcupine.NondeterministicModel{
 		Init: func() []any { return []any{modelState{}} },
@@ -61,7 +61,7 @@ func (k *strictKey) checkHistory() {
 // deadEnds knows steps after which no order can succeed. The search would find that out only after all
 // orders of the calls in between. Leaving out steps can't make a wrong history pass.
 type deadEnds struct {
-	// lastRead has the time at which the last read of each value began.
+	// lastRead has the time at which the last read of each value began. A condition that held is a read too.
 	lastRead map[string]time.Time
 	// versions has the known versions of the writes that have succeeded, in order.
 	versions []causal.Ballot
@@ -74,6 +74,9 @@ func deadEndsOf(calls []modelCall) deadEnds {
 	for i, c := range calls {
 		if value := c.result.value; c.isGet && value != "" {
 			d.lastRead[value] = latest(d.lastRead[value], c.began)
+		}
+		if c.write.IfMatch && c.outcome == succeeded && c.expected != "" {
+			d.lastRead[c.expected] = latest(d.lastRead[c.expected], c.began)
 		}
 		if !c.isGet && c.outcome == succeeded && c.version != 0 {
 			d.versions = append(d.versions, c.version)
@@ -106,6 +109,32 @@ func onlyRemover(calls []modelCall, i int) (deletion *strictCall) {
 	}
 	return deletion
 }
+
+// earliest returns the time before which c can't take effect. A put comes after each read that finds no value
+// and ends while the put's value, or one that a compare-and-set has made of it, is yet to be read.
+func (d deadEnds) earliest(calls []modelCall, c modelCall) time.Time {
+	var hasValueUntil time.Time
+	for put := c; put.isAppliedPut(); {
+		value := string(put.write.Value)
+		hasValueUntil = latest(hasValueUntil, d.lastRead[value])
+		i := slices.IndexFunc(calls, func(next modelCall) bool {
+			return next.isAppliedPut() && next.write.IfMatch && next.expected == value && next.version > put.version
+		})
+		if i < 0 {
+			break
+		}
+		put = calls[i]
+	}
+	at := c.began
+	for _, miss := range calls {
+		if miss.isGet && miss.result.value == "" && miss.until.Before(hasValueUntil) && !miss.began.After(c.until) {
+			at = latest(at, miss.began)
+		}
+	}
+	return at
+}
+
+func (c modelCall) isAppliedPut() bool { return c.outcome == succeeded && len(c.write.Value) > 0 }
 
 // has reports whether the step of c from one state to the next is a dead end. No value is written
 // twice, so none may end before its last read. Versions grow, so none may be skipped. And no deletion may
