@@ -68,6 +68,30 @@ func TestImportAndRestoreOverValuesThatExpire(t *testing.T) {
 	}
 }
 
+func TestImportShortensNoValuesLifeWithoutOverwrite(t *testing.T) {
+	t.Parallel()
+	e := startEmbedded(t, devcluster.Alike(1))
+	file := write(t, filepath.Join(t.TempDir(), "b.jsonl"), `{"key":"k","value":"v"}`)
+	for _, kind := range []string{"plain", "latest", "strict"} {
+		e.runAll("bucket-type create " + kind + " " + kindsOfData[kind].flags)
+		e.runAll("put long k v --ttl 720h --bucket-type", kind)
+		e.runAll("put forever k v --bucket-type", kind)
+		e.runAll("bucket-type update " + kind + " --ttl 1h")
+		for _, bucket := range []string{"long", "forever"} {
+			exported := func() string { return e.ok(words("export - --bucket", bucket, "--bucket-type", kind)...) }
+			before := exported()
+			e.runAll("import "+file+" --bucket", bucket, "--bucket-type", kind)
+			if got := exported(); got != before {
+				t.Errorf("%s: the import has changed\n%sto\n%s", kind, before, got)
+			}
+			e.runAll("import "+file+" --overwrite --bucket", bucket, "--bucket-type", kind)
+			if exported() == before {
+				t.Errorf("%s: --overwrite has kept\n%s", kind, before)
+			}
+		}
+	}
+}
+
 func TestImportOverwriteAddsToSetsAndHyperLogLogs(t *testing.T) {
 	t.Parallel()
 	e := startEmbedded(t, devcluster.Alike(1))

@@ -131,19 +131,33 @@ func (d destination) checkNewest(ctx context.Context, e lines.Entry) (isStored b
 	if i < 0 {
 		return false, errOtherValue
 	}
-	if d.expiresByDefault(e.Values[i]) {
-		return false, nil
-	}
-	return true, checkExpiry(e.Values[i], newest)
+	return d.compareExpiry(e.Values[i], newest)
 }
 
-// checkExpiry returns errEarlierExpiry if the stored value s expires before v, which is equal otherwise. A client
-// may have set that expiry, so only --overwrite changes it. The bucket type's default TTL is not considered.
-func checkExpiry(v lines.Value, s client.Sibling) error {
-	if !s.Expiry.IsZero() && (v.Expiry == 0 || v.Expiry == lines.Never || v.Expiry.Time().After(s.Expiry)) {
-		return errEarlierExpiry
+// compareExpiry reports whether the stored value s lasts as long as v, which is equal otherwise. If not, only a
+// default TTL may start again. A client may have set the expiry, so any other change is errEarlierExpiry.
+func (d destination) compareExpiry(v lines.Value, s client.Sibling) (isStored bool, err error) {
+	if d.expiresByDefault(v) {
+		return d.wouldShorten(v, s), nil
 	}
-	return nil
+	if !s.Expiry.IsZero() && (v.Expiry == 0 || v.Expiry == lines.Never || v.Expiry.Time().After(s.Expiry)) {
+		return false, errEarlierExpiry
+	}
+	return true, nil
+}
+
+// wouldShorten reports whether v, if it were stored now, would expire before s.
+func (d destination) wouldShorten(v lines.Value, s client.Sibling) bool {
+	var expiry time.Time
+	switch {
+	case d.expiresByDefault(v):
+		expiry = time.Now().Add(d.bucketType.DefaultTtl.AsDuration())
+	case v.Expiry == 0 || v.Expiry == lines.Never:
+		return false
+	default:
+		expiry = v.Expiry.Time()
+	}
+	return s.Expiry.IsZero() || s.Expiry.After(expiry)
 }
 
 // replacesValues reports whether imported values overwrite existing ones, because of --overwrite or
@@ -230,8 +244,9 @@ func (im *importer) quorumRead(options ...client.GetOption) []client.GetOption {
 
 // renew prepares a repeated import of a key so that the default TTL restarts; members would ignore
 // an identical write as a duplicate. It returns the values to write, and the causal context that
-// replaces the stored ones. If the key also has siblings from other writers, that context would
-// replace them too, so renew returns no context and only the values not yet stored.
+// replaces the stored ones. If the key also has siblings from other writers, or ones that would
+// expire sooner, that context would replace them too. Then renew returns no context, and only the values
+// not yet stored.
 func (d destination) renew(
 	ctx context.Context, key string, values []lines.Value,
 ) ([]lines.Value, client.Context, error) {
@@ -239,10 +254,11 @@ func (d destination) renew(
 	if err != nil {
 		return nil, nil, err
 	}
-	ofOthers := func(s client.Sibling) bool {
-		return !s.Deleted && !slices.ContainsFunc(values, func(v lines.Value) bool { return isSameValue(s, v) })
+	mustStay := func(s client.Sibling) bool {
+		i := slices.IndexFunc(values, func(v lines.Value) bool { return isSameValue(s, v) })
+		return !s.Deleted && (i < 0 || d.wouldShorten(values[i], s))
 	}
-	if !slices.ContainsFunc(found.Siblings, ofOthers) {
+	if !slices.ContainsFunc(found.Siblings, mustStay) {
 		return values, found.Context, nil
 	}
 	isThere := func(v lines.Value) bool {

@@ -43,9 +43,10 @@ func (d destination) readAndPut(ctx context.Context, key string, v lines.Value) 
 		return err
 	case !d.config.Overwrite && !isSameValue(found.Siblings[0], v):
 		return errOtherValue
-	case !d.config.Overwrite && !d.expiresByDefault(v):
-		return checkExpiry(v, found.Siblings[0])
 	default:
+		if isStored, err := d.compareExpiry(v, found.Siblings[0]); !d.config.Overwrite && (isStored || err != nil) {
+			return err
+		}
 		options = append(options, client.IfMatch(found.Context))
 	}
 	_, err := d.bucket.Put(ctx, key, v.Data, options...)

@@ -76,8 +76,8 @@ take effect in the order of the file: with --overwrite the last one stays.
 
 Where the bucket type has a default TTL, values whose lines have no expiry are
 rewritten with each import, and their TTL starts again. That also costs a read of
-each key. If the key has other values as well, the line's values that are stored
-already keep their expiry.
+each key. A stored value keeps its expiry if that is later, or if the key has
+other values as well.
 
 Strict keys and keys with last-write-wins have no siblings. If such a key has a
 different value or an earlier expiry, the line fails unless --overwrite is given. A
