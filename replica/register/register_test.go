@@ -327,25 +327,32 @@ func TestLeaderWithALostRecordTakesANewTerm(t *testing.T) {
 	}
 }
 
-func TestJointWriteOfAKeyThatTheCoordinatorLacks(t *testing.T) {
+func TestJointWriteOfAKeyThatAnOwnerLacks(t *testing.T) {
 	written := newOwner(t, 2)
+	earlier := register.TermEnd(register.NextTerm(0, 0))
+	written.Seen = causal.Ballots{Promised: earlier}.Vector(class)
 	value := written.write(put(1, "a")).Register
 	deletion := written.write(put(2, "")).Register
 	closed := register.TermEnd(deletion.Ballots().Accepted)
-	merged := causal.Ballots{Accepted: closed, Promised: closed}.Vector(class)
 
+	// The acceptor has merged all closed terms.
 	for name, c := range map[string]struct {
 		coordinator, acceptor causal.Object
+		coordinatorHasMerged  causal.Ballot
 		isAccepted            bool
 	}{
-		"both lack it":                     {isAccepted: true},
-		"the acceptor has a value":         {acceptor: value},
-		"the acceptor has a deletion":      {acceptor: deletion},
-		"only the coordinator has a value": {coordinator: value},
+		"both lack it":                      {isAccepted: true},
+		"both lack it, after earlier terms": {coordinatorHasMerged: earlier, isAccepted: true},
+		"the acceptor has a value":          {acceptor: value},
+		"the acceptor has a deletion":       {acceptor: deletion, coordinatorHasMerged: earlier},
+		"the coordinator has lost a value":  {acceptor: value, coordinatorHasMerged: closed},
+		"only the coordinator has a value":  {coordinator: value},
 	} {
 		coordinator, acceptor := newOwner(t, 0), newOwner(t, 1)
-		coordinator.Object, coordinator.Seen = c.coordinator, causal.Ballots{Promised: closed}.Vector(class)
-		acceptor.Object, acceptor.Seen = c.acceptor, merged
+		coordinator.Object = c.coordinator
+		coordinator.Seen = causal.Ballots{Accepted: c.coordinatorHasMerged, Promised: closed}.Vector(class)
+		acceptor.Object = c.acceptor
+		acceptor.Seen = causal.Ballots{Accepted: closed, Promised: closed}.Vector(class)
 		draft, _ := coordinator.Draft(coordinator.Proposer)
 		offered, base := draft.Finish()
 		if got := acceptor.MayAcceptJoint(offered.Ballots().Accepted, base); got != c.isAccepted {

@@ -46,6 +46,9 @@ func (s *Service) restoreEntry(ctx context.Context, r *ringdv1.Record, overwrite
 		return 0, err
 	}
 	keeps := e.present != nil && !overwrite
+	if keeps && e.defaultTTLWouldShorten() {
+		e.write.Expiry = e.present.GetExpiryUnixMs()
+	}
 	switch {
 	case e.isEqual(overwrite || e.takesDefaultTTL()):
 		return ringdv1.RestoreResponse_EQUAL, nil
@@ -73,6 +76,12 @@ func (s *Service) restoreEntry(ctx context.Context, r *ringdv1.Record, overwrite
 // takesDefaultTTL reports whether the record specifies no expiry, as is usual in an import. The
 // entry then gets the bucket type's default TTL, counted from now, even if its value is unchanged.
 func (e *entryRestore) takesDefaultTTL() bool { return e.wanted.ExpiryUnixMs == nil }
+
+// defaultTTLWouldShorten reports whether the default TTL would end the present entry's life earlier.
+func (e *entryRestore) defaultTTLWouldShorten() bool {
+	stored := e.present.GetExpiryUnixMs()
+	return e.takesDefaultTTL() && e.write.Expiry != 0 && (stored == 0 || stored > e.write.Expiry)
+}
 
 // newEntryRestore checks and translates a record.
 func (s *Service) newEntryRestore(ctx context.Context, r *ringdv1.Record) (*entryRestore, error) {

@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/devcluster"
@@ -71,25 +72,35 @@ func TestImportAndRestoreOverValuesThatExpire(t *testing.T) {
 func TestImportShortensNoValuesLifeWithoutOverwrite(t *testing.T) {
 	t.Parallel()
 	e := startEmbedded(t, devcluster.Alike(1))
-	file := write(t, filepath.Join(t.TempDir(), "b.jsonl"), `{"key":"k","value":"v"}`)
-	for _, kind := range []string{"plain", "latest", "strict"} {
-		e.runAll("bucket-type create " + kind + " " + kindsOfData[kind].flags)
-		e.runAll("put long k v --ttl 720h --bucket-type", kind)
-		e.runAll("put forever k v --bucket-type", kind)
+	for kind, k := range kindsOfData {
+		exported := func(bucket string) string { return e.ok(words("export - --bucket", bucket, "--bucket-type", kind)...) }
+		e.runAll("bucket-type create " + kind + " " + k.flags)
+		e.runAll(k.write, "--bucket-type", kind)
+		withoutExpiry := strings.ReplaceAll(exported("b"), `,"expiry":"never"`, "")
+		again := "import " + write(t, filepath.Join(t.TempDir(), "b.jsonl"), withoutExpiry) + " --bucket-type " + kind + " --bucket"
+		e.runAll("bucket-type update " + kind + " --ttl 720h")
+		e.runAll(again, "long")
 		e.runAll("bucket-type update " + kind + " --ttl 1h")
-		for _, bucket := range []string{"long", "forever"} {
-			exported := func() string { return e.ok(words("export - --bucket", bucket, "--bucket-type", kind)...) }
-			before := exported()
-			e.runAll("import "+file+" --bucket", bucket, "--bucket-type", kind)
-			if got := exported(); got != before {
+		for _, bucket := range []string{"long", "b"} {
+			before := exported(bucket)
+			e.runAll(again, bucket)
+			if got := exported(bucket); got != before {
 				t.Errorf("%s: the import has changed\n%sto\n%s", kind, before, got)
 			}
-			e.runAll("import "+file+" --overwrite --bucket", bucket, "--bucket-type", kind)
-			if exported() == before {
+			e.runAll(again, bucket, "--overwrite")
+			if kind != "hll" && exported(bucket) == before { // an import only merges into a HyperLogLog
 				t.Errorf("%s: --overwrite has kept\n%s", kind, before)
 			}
 		}
 	}
+
+	// One sibling's default TTL must not bring the other's earlier expiry along.
+	e.runAll("put siblings k b --ttl 720h --bucket-type plain")
+	before := e.ok(words("export - --bucket siblings --bucket-type plain")...)
+	soon := time.Now().Add(time.Hour).Format(time.RFC3339)
+	file := write(t, filepath.Join(t.TempDir(), "b.jsonl"), `{"key":"k","siblings":[{"value":"a"},{"value":"b","expiry":"`+soon+`"}]}`)
+	e.runAll("import " + file + " --bucket siblings --bucket-type plain")
+	mentions(t, e.ok(words("export - --bucket siblings --bucket-type plain")...), parse(t, before)["expiry"].(string))
 }
 
 func TestImportOverwriteAddsToSetsAndHyperLogLogs(t *testing.T) {

@@ -244,9 +244,9 @@ func (im *importer) quorumRead(options ...client.GetOption) []client.GetOption {
 
 // renew prepares a repeated import of a key so that the default TTL restarts; members would ignore
 // an identical write as a duplicate. It returns the values to write, and the causal context that
-// replaces the stored ones. If the key also has siblings from other writers, or ones that would
-// expire sooner, that context would replace them too. Then renew returns no context, and only the values
-// not yet stored.
+// replaces the stored ones. If the key also has siblings from other writers, or ones whose life the
+// rewrite would shorten, that context would replace them too. Then renew returns no context, and only the
+// values not yet stored.
 func (d destination) renew(
 	ctx context.Context, key string, values []lines.Value,
 ) ([]lines.Value, client.Context, error) {
