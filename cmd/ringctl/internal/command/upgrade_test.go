@@ -81,13 +81,16 @@ func TestOldGrantsOpenNoNewBucketTypeDuringAnUpgrade(t *testing.T) {
 		}
 		return next(ctx, request)
 	}
-	s := &session{t: t, cluster: fakecluster.New(t, 3, grpc.ChainUnaryInterceptor(listGrants))}
+	s := &session{t: t, cluster: fakecluster.New(t, 3, grpc.ChainUnaryInterceptor(listGrants)), in: strings.NewReader("")}
 	s.env = map[string]string{addrVariable: s.cluster.Addresses()[0]}
 
 	s.setWires(11, 11, 11)
 	s.fails(exit.Precondition, "would open the new one", words("bucket-type create carts")...)
 	s.fails(exit.Precondition, "would open the new one", words("bucket-type create orders")...)
+	backup := emptyBackupOf(t, "orders")
+	s.fails(exit.Precondition, "would open the new one", "restore", backup)
 	s.ok(words("bucket-type create fresh")...)
 	s.setWires(12, 12, 12)
+	s.ok("restore", backup)
 	s.ok(words("bucket-type create carts")...)
 }

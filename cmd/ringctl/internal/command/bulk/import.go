@@ -80,8 +80,9 @@ each key. A stored value keeps its expiry if that is later, or if the key has
 other values as well.
 
 Strict keys and keys with last-write-wins have no siblings. If such a key has a
-different value or an earlier expiry, the line fails unless --overwrite is given. A
-line with several values fails for a strict key.
+different value, the line fails unless --overwrite is given. So it does if the key
+expires earlier, unless the line gets a default TTL. A line with several values fails
+for a strict key.
 
 Lines of data types add their elements to sets and HyperLogLogs. A counter, register
 or flag gets the line's value if it has none, or with --overwrite. So no count is
