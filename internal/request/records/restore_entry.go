@@ -46,14 +46,16 @@ func (s *Service) restoreEntry(ctx context.Context, r *ringdv1.Record, overwrite
 		return 0, err
 	}
 	keeps := e.present != nil && !overwrite
-	if keeps && e.defaultTTLWouldShorten() {
-		e.write.Expiry = e.present.GetExpiryUnixMs()
+	if stored := e.present.GetExpiryUnixMs(); keeps && e.takesDefaultTTL() && isEarlier(e.write.Expiry, stored) {
+		e.write.Expiry = stored
 	}
 	switch {
-	case e.isEqual(overwrite || e.takesDefaultTTL()):
-		return ringdv1.RestoreResponse_EQUAL, nil
 	case keeps && e.kind == crdt.HyperLogLog && !r.Deleted:
 		return e.mergeSketch(ctx)
+	case keeps && !e.takesDefaultTTL() && isEarlier(e.present.GetExpiryUnixMs(), e.write.Expiry):
+		return ringdv1.RestoreResponse_KEPT, nil // a client may have set that expiry
+	case e.isEqual(overwrite || e.takesDefaultTTL()):
+		return ringdv1.RestoreResponse_EQUAL, nil
 	case keeps && !e.isEqual(false):
 		return ringdv1.RestoreResponse_KEPT, nil
 	case r.Deleted:
@@ -75,13 +77,11 @@ func (s *Service) restoreEntry(ctx context.Context, r *ringdv1.Record, overwrite
 
 // takesDefaultTTL reports whether the record specifies no expiry, as is usual in an import. The
 // entry then gets the bucket type's default TTL, counted from now, even if its value is unchanged.
+// Without overwrite, it keeps a later expiry.
 func (e *entryRestore) takesDefaultTTL() bool { return e.wanted.ExpiryUnixMs == nil }
 
-// defaultTTLWouldShorten reports whether the default TTL would end the present entry's life earlier.
-func (e *entryRestore) defaultTTLWouldShorten() bool {
-	stored := e.present.GetExpiryUnixMs()
-	return e.takesDefaultTTL() && e.write.Expiry != 0 && (stored == 0 || stored > e.write.Expiry)
-}
+// isEarlier reports whether the expiry a comes before b. 0 is never.
+func isEarlier(a, b int64) bool { return a != 0 && (b == 0 || a < b) }
 
 // newEntryRestore checks and translates a record.
 func (s *Service) newEntryRestore(ctx context.Context, r *ringdv1.Record) (*entryRestore, error) {

@@ -103,6 +103,20 @@ func TestImportShortensNoValuesLifeWithoutOverwrite(t *testing.T) {
 	mentions(t, e.ok(words("export - --bucket siblings --bucket-type plain")...), parse(t, before)["expiry"].(string))
 }
 
+func TestImportSaysThatAnEntryKeepsItsEarlierExpiry(t *testing.T) {
+	t.Parallel()
+	e := startEmbedded(t, devcluster.Alike(1))
+	e.runAll("bucket-type create set --data set --ttl 1h")
+	e.runAll("set add b k x --bucket-type set")
+	lasting := `{"key":"k","element":"x","expiry":"never"}` + "\n"
+	again := "import " + write(t, filepath.Join(t.TempDir(), "b.jsonl"), lasting) + " --bucket-type set"
+	e.fails(exit.Failed, "expires earlier", words(again)...)
+	e.runAll(again, "--overwrite")
+	if got := e.ok(words("export - --bucket b --bucket-type set")...); got != lasting {
+		t.Errorf("exported %s", got)
+	}
+}
+
 func TestImportOverwriteAddsToSetsAndHyperLogLogs(t *testing.T) {
 	t.Parallel()
 	e := startEmbedded(t, devcluster.Alike(1))

@@ -16,6 +16,7 @@ import (
 
 var (
 	errOtherValue    = errors.New("the key has another value already: --overwrite replaces that value")
+	errOtherEntry    = errors.New("the key has another value already, or expires earlier: --overwrite replaces that value")
 	errEarlierExpiry = errors.New("the key has this value already, but expires earlier: --overwrite replaces its expiry")
 )
 
@@ -102,7 +103,7 @@ func (d destination) storePart(ctx context.Context, key string, p *lines.DataTyp
 		return 0, err
 	}
 	if stored.Results[0].Outcome == ringdv1.RestoreResponse_KEPT {
-		return 0, errOtherValue
+		return 0, errOtherEntry
 	}
 	return int(records.ValueBytes(record)), stored.Results[0].Err
 }
