@@ -55,6 +55,9 @@ func generateImport(q *request) func(*key) model.Effect {
 			effect = model.Overwrite(valueOf(0), q.lifetime())
 		}
 	}
+	if q.lifetime() != model.Never && (!q.overwrite || kind == hll) { // an import only merges into a HyperLogLog
+		effect = model.Import(effect, kind == plain)
+	}
 	for _, k := range keys {
 		for _, text := range texts {
 			q.file += fmt.Sprintf("{\"key\":%q,%s}\n", k.name, text)

@@ -8,6 +8,26 @@ func either(a, b keyPart) keyPart {
 	return a
 }
 
+// Import has the effect e, but a default TTL shortens the life of no part. With hasSiblings, a value that is
+// stored beside others keeps its expiry.
+func Import(e Effect, hasSiblings bool) Effect {
+	return Effect{do: func(s *writeStep) {
+		before := s.now.clone()
+		e.do(s)
+		for name, old := range before {
+			p, isLeft := s.now[name]
+			switch {
+			case !isLeft:
+			case hasSiblings && len(before) > 1:
+				s.now[name] = old
+			default:
+				p.early, p.late = max(p.early, old.early), max(p.late, old.late)
+				s.now[name] = p
+			}
+		}
+	}}
+}
+
 // Backup saves the key. A backup that is not full also remembers that the key was deleted.
 func Backup(full bool) Effect {
 	return Effect{copies: true, do: func(s *writeStep) {

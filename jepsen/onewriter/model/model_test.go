@@ -35,16 +35,21 @@ func TestEffects(t *testing.T) {
 		effects []Effect
 		want    string
 	}{
-		"siblings":                    {[]Effect{Put("a", Never, Context{}), Put("b", Never, Context{})}, "[a b]"},
-		"an old context":              {[]Effect{Overwrite("a", Never), Put("b", Never, Context{}), Delete(Context{serial: 1})}, "[b]"},
-		"in the moment of its expiry": {[]Effect{Overwrite("a", time.Second)}, "[] or [a]"},
-		"after its expiry":            {[]Effect{Overwrite("a", brief), nothing, nothing}, "[]"},
-		"increments keep a counter":   {[]Effect{change(Increment, "1", brief), change(Increment, "2", brief), change(Increment, "4", brief)}, "[7]"},
-		"an expired counter":          {[]Effect{change(Increment, "100", brief), nothing, nothing, change(Increment, "1", brief)}, "[1]"},
-		"an expired register":         {[]Effect{change(Assign, "old", Never), change(Assign, "new", brief), nothing, nothing}, "[]"},
-		"a sketch":                    {[]Effect{change(Observe, "a", Never), change(Observe, "b", Never), change(Observe, "a", Never)}, "[2]"},
-		"a restore fills a set":       {[]Effect{change(Add, "a", Never), Backup(true), Erase(), change(Add, "b", Never), Restore(false, true)}, "[a b]"},
-		"a restore keeps a new key":   {[]Effect{Backup(true), Overwrite("a", Never), Restore(true, false)}, "[a]"},
+		"siblings":                         {[]Effect{Put("a", Never, Context{}), Put("b", Never, Context{})}, "[a b]"},
+		"an old context":                   {[]Effect{Overwrite("a", Never), Put("b", Never, Context{}), Delete(Context{serial: 1})}, "[b]"},
+		"in the moment of its expiry":      {[]Effect{Overwrite("a", time.Second)}, "[] or [a]"},
+		"after its expiry":                 {[]Effect{Overwrite("a", brief), nothing, nothing}, "[]"},
+		"increments keep a counter":        {[]Effect{change(Increment, "1", brief), change(Increment, "2", brief), change(Increment, "4", brief)}, "[7]"},
+		"an expired counter":               {[]Effect{change(Increment, "100", brief), nothing, nothing, change(Increment, "1", brief)}, "[1]"},
+		"an expired register":              {[]Effect{change(Assign, "old", Never), change(Assign, "new", brief), nothing, nothing}, "[]"},
+		"a sketch":                         {[]Effect{change(Observe, "a", Never), change(Observe, "b", Never), change(Observe, "a", Never)}, "[2]"},
+		"an import keeps a later expiry":   {[]Effect{change(Add, "a", Never), Import(change(Add, "a", brief), false), nothing, nothing}, "[a]"},
+		"an import extends an earlier one": {[]Effect{change(Add, "a", brief), Import(change(Add, "a", time.Hour), false), nothing, nothing}, "[a]"},
+		"but not beside a sibling": {
+			[]Effect{Put("b", Never, Context{}), Put("a", brief, Context{}), Import(Put("a", time.Hour, Context{}), true), nothing, nothing}, "[b]",
+		},
+		"a restore fills a set":     {[]Effect{change(Add, "a", Never), Backup(true), Erase(), change(Add, "b", Never), Restore(false, true)}, "[a b]"},
+		"a restore keeps a new key": {[]Effect{Backup(true), Overwrite("a", Never), Restore(true, false)}, "[a]"},
 		"a restore repeats a deletion": {
 			[]Effect{Overwrite("a", Never), Backup(true), Erase(), Backup(false), Overwrite("b", Never), Restore(true, false)}, "[]",
 		},
