@@ -210,6 +210,15 @@ func (c *checker) gaveContext(key string, ctx causal.Context) {
 	c.given[key] = c.given[key].Join(ctx.Dots())
 }
 
+// forgetGiven forgets the contexts of the keys whose owners a recovery replaces all at once. These owners give
+// back their objects, but not their seen vectors. The keys' replaced values still must not return.
+func (c *checker) forgetGiven(lost, recovered *ring.Ring) {
+	maps.DeleteFunc(c.given, func(k string, _ causal.Vector) bool {
+		p := lost.Partition(bucketType, bucket, k)
+		return !slices.ContainsFunc(lost.Owners(p), func(id ring.MemberID) bool { return slices.Contains(recovered.Owners(p), id) })
+	})
+}
+
 // tells records that a client received values. It reports whether any of them was new to all clients.
 func (c *checker) tells(values []string) bool {
 	first := false

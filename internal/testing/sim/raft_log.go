@@ -196,6 +196,7 @@ func (w *world) recover(m *member) {
 		}
 	}
 	w.exemptStrictKeys(newest.Ring)
+	w.check.forgetGiven(w.raft.state.Ring, newest.Ring)
 	w.raft.install(next)
 }
 

@@ -33,6 +33,7 @@ var regressions = []regression{
 	{workloads: sim.WithIndexes, seed: 72, situation: []string{"blocks lost at several members", "drop: name of a deleted type used again"}},
 	{workloads: sim.WithIndexes, seed: 1798733766149168442, situation: []string{"blocks lost at several members", "drop: name of a deleted type used again"}},
 	{workloads: sim.WithRaise, seed: 1798784427540407554, situation: []string{"trees: scan of several pages"}},
+	{workloads: sim.WithRaise, seed: 1799544900341076632, isAged: true, situation: []string{"recovery that went back to former owners"}},
 	{workloads: sim.WithSites, seed: 1798525107000000019, situation: []string{"sites: exactly-once increments cleared", "sites: move of the home forced"}},
 	{workloads: sim.WithSites, seed: 1798547241021843760, situation: []string{"sites: exactly-once increments cleared", "sites: put back from a copy"}},
 	{workloads: sim.WithSites, seed: 1798824838239372624, situation: []string{"sites: move of the home forced"}},
