@@ -86,7 +86,8 @@ for a strict key.
 
 Lines of data types add their elements to sets and HyperLogLogs. A counter, register
 or flag gets the line's value if it has none, or with --overwrite. So no count is
-added twice. These lines are always written to a majority of the owners. Bucket
+added twice. Only --overwrite extends an entry's expiry to that of its line, and never
+a HyperLogLog's. These lines are always written to a majority of the owners. Bucket
 types are not created: they have to exist.
 
 A line that can't be stored is named on stderr with the reason (--errors has all
