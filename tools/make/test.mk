@@ -101,7 +101,7 @@ nightly-faults:
 	$(MAKE) jepsen RUN=operator-disasters,restarts TIME=5m || failed=1; \
 	$(MAKE) disk-faults TRIALS=27 && exit $$failed
 
-# Every tenth seed gets eight further runs, so these are 576.
+# Every tenth seed gets nine further runs, so these are 608.
 nightly-simulated:
 	nice -n 19 $(MAKE) sim RUN=seeds,plants RUNS=320 ARGS=-sim.regressions=false
 
