@@ -210,8 +210,8 @@ func (c *checker) gaveContext(key string, ctx causal.Context) {
 	c.given[key] = c.given[key].Join(ctx.Dots())
 }
 
-// forgetGiven forgets the contexts of the keys whose owners a recovery replaces all at once. These owners give
-// back their objects, but not their seen vectors. The keys' replaced values still must not return.
+// forgetGiven forgets the contexts that clients got for a key, if a recovery replaces all its owners. These
+// owners give back their objects, but not their seen vectors. All checks of the key's values go on.
 func (c *checker) forgetGiven(lost, recovered *ring.Ring) {
 	maps.DeleteFunc(c.given, func(k string, _ causal.Vector) bool {
 		p := lost.Partition(bucketType, bucket, k)
